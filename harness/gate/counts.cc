@@ -134,13 +134,4 @@ CostChange change_of(Cost cost, const Costs& base, const Costs& head) {
     return change;
 }
 
-std::vector<CostChange> risen(const Costs& base, const Costs& head, double limit) {
-    std::vector<CostChange> changes;
-    for (std::size_t i = 0; i < kCosts; ++i) {
-        const CostChange change = change_of(static_cast<Cost>(i), base, head);
-        if (change.rise > limit) changes.push_back(change);
-    }
-    return changes;
-}
-
 }  // namespace walrus::harness

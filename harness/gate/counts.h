@@ -45,8 +45,6 @@ struct CostChange {
     // The rise as a share of base; what was 0 and is not rose by 1.
     double rise = 0;
 };
-// Every cost whose rise is more than `limit`.
-std::vector<CostChange> risen(const Costs& base, const Costs& head, double limit);
 CostChange change_of(Cost cost, const Costs& base, const Costs& head);
 
 }  // namespace walrus::harness

@@ -58,21 +58,19 @@ TEST(CountsTest, AProfileGivesInstructionsAndCallsOfAllocators) {
     EXPECT_EQ(work.allocations, 7u);
 }
 
-TEST(CountsTest, TwoPercentMoreOfAnythingIsNamed) {
+TEST(CountsTest, EachCostHasItsOwnRise) {
     const Costs base = {17'000, 9, 1, 4'096, 4};
-    EXPECT_TRUE(risen(base, base, 0.02).empty());
-    const auto more = risen(base, {17'400, 9, 2, 4'096, 4}, 0.02);
-    ASSERT_EQ(more.size(), 2u);
-    EXPECT_EQ(more[0].cost, Cost::kInstructions);
-    EXPECT_EQ(more[1].cost, Cost::kFlushes);
-    EXPECT_DOUBLE_EQ(more[1].rise, 1);
+    const Costs head = {17'400, 9, 2, 4'096, 4};
+    EXPECT_GT(change_of(Cost::kInstructions, base, head).rise, 0.02);
+    EXPECT_DOUBLE_EQ(change_of(Cost::kSystemCalls, base, head).rise, 0);
+    EXPECT_DOUBLE_EQ(change_of(Cost::kFlushes, base, head).rise, 1);
 }
 
 TEST(CountsTest, WhatWasFreeAndIsNotHasRisen) {
     const Costs base = {17'000, 9, 0, 0, 0};
-    ASSERT_EQ(risen(base, {17'000, 9, 0, 0, 1}, 0.02).size(), 1u);
+    EXPECT_DOUBLE_EQ(change_of(Cost::kAllocations, base, {17'000, 9, 0, 0, 1}).rise, 1);
     // One allocation in a thousand records is none of the records'.
-    EXPECT_TRUE(risen(base, {17'000, 9, 0, 0, 0.001}, 0.02).empty());
+    EXPECT_DOUBLE_EQ(change_of(Cost::kAllocations, base, {17'000, 9, 0, 0, 0.001}).rise, 0);
 }
 
 TEST(CountsTest, OfTwoCountsTheSmallerHolds) {

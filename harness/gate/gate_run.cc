@@ -7,6 +7,7 @@
 #include <map>
 #include <nlohmann/json.hpp>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "harness/driver/file_descriptor.h"
@@ -95,64 +96,21 @@ public:
 private:
     using CountOne = Result<Costs> (Counter::*)(const Build&) const;
 
-    void progress(const std::string& line) const {
-        if (options_.on_progress) options_.on_progress(line);
-    }
-
-    std::optional<Accepted> accepted(const std::string& id) {
-        const Accepted* accepted = subject_.accepted.find(id);
-        if (accepted == nullptr) return std::nullopt;
-        used_.push_back(accepted->row);
-        return *accepted;
-    }
-
-    // Both builds, and both again while something seems to have risen: chance only adds.
     void count(const std::string& name, CountOne one, std::string Build::*path) {
         if (noted_signal() != 0) return;
-        CountedProgram program{.name = name, .left_out = "", .costs = {}};
+        CountedProgram program =
+            count_builds(name, kCosts, subject_, options_,
+                         [&](const Build& build) { return (counter_.*one)(build); });
         program.required = !(subject_.base.*path).empty() || !(subject_.head.*path).empty();
-        Costs base{}, head{};
-        do {
-            const auto base_take = (counter_.*one)(subject_.base);
-            const auto head_take = base_take ? (counter_.*one)(subject_.head) : base_take;
-            if (!head_take) {
-                program.left_out = head_take.error().message;
-                break;
-            }
-            if (base_take->front() == 0 || head_take->front() == 0) {
-                program.left_out = "callgrind counted no instructions";
-                break;
-            }
-            const bool first = program.takes++ == 0;
-            base = first ? *base_take : smaller_of(base, *base_take);
-            head = first ? *head_take : smaller_of(head, *head_take);
-            program.costs = judge(name, base, head);
-        } while (program.takes < kMostTakes && noted_signal() == 0 &&
-                 std::ranges::any_of(program.costs, may_be_chance));
-        progress(program.left_out.empty()
-                     ? fmt::format("{}: {:.0f} instructions per record (base: {:.0f})", name,
-                                   head[0], base[0])
-                     : fmt::format("{}: not counted: {}", name, program.left_out));
+        options_.progress(program.left_out.empty()
+                              ? fmt::format("{}: {:.0f} instructions per record (base: {:.0f})",
+                                            name, program.costs[0].change.head,
+                                            program.costs[0].change.base)
+                              : fmt::format("{}: not counted: {}", name, program.left_out));
         result_.programs.push_back(std::move(program));
     }
 
-    std::vector<CountedCost> judge(const std::string& program, const Costs& base,
-                                   const Costs& head) {
-        std::vector<CountedCost> costs;
-        for (std::size_t i = 0; i < kCosts; ++i) {
-            const auto cost = static_cast<Cost>(i);
-            CountedCost counted{.id = as_file_name(fmt::format("{} {}", program, cost_name(cost))),
-                                .change = change_of(cost, base, head),
-                                .limit = options_.cost_limit};
-            counted.accepted = accepted(counted.id);
-            if (counted.accepted) counted.limit = std::max(counted.limit, counted.accepted->share);
-            costs.push_back(std::move(counted));
-        }
-        return costs;
-    }
-
     void measure() {
-        std::vector<double> bars;
         for (const GateRow& row : rows_) {
             GatedRow gated{.id = row.id,
                            .name = row.row.name,
@@ -165,30 +123,21 @@ private:
                 gated.name += fmt::format(", slowed by {} %", row.slower_percent);
             }
             check_builds(row, gated);
-            set_threshold(gated, options_.rules.first.bar, accepted(row.id), result_.notes);
-            bars.push_back(gated.bar);
+            set_threshold(gated, options_.rules.first.bar, accepted_for(subject_, row.id),
+                          result_.notes);
             result_.rows.push_back(std::move(gated));
         }
-        SessionRules rules = options_.rules;
-        // As many pairs as there can be, whatever they say.
-        if (options_.calibrate) rules.first.looks = {rules.first.looks.back()};
-        Session session(bars, rules, options_.seed, now_ns());
-        for (std::size_t i = 0; i < rows_.size(); ++i) {
-            const std::string why = result_.rows[i].left_out + result_.rows[i].failed;
-            if (!why.empty()) session.give_up(i, why);
-        }
+        Session session = begin_session(result_, options_, now_ns());
         while (noted_signal() == 0) {
             const auto pair = session.next(now_ns());
             if (!pair) break;
             take(session, *pair);
         }
-        for (std::size_t i = 0; i < rows_.size(); ++i) {
-            result_.rows[i].outcome = session.outcome(i);
-        }
-        if (session.out_of_time() && !budget_warning_.empty())
-            result_.notes.push_back(budget_warning_);
+        end_session(session, budget_warning_, result_);
         if (!options_.calibrate) add_doubts();
-        if (!options_.calibrations.empty()) add_known_errors();
+        add_known_errors(
+            options_, result_, [&](std::size_t row) { return workload_key(rows_[row]); },
+            [&](std::size_t row) { return calibration_pairs(row); });
     }
 
     void measure_commands() {
@@ -196,44 +145,15 @@ private:
         if (!directory) return result_.notes.push_back(directory.error().message);
         subject_.measure_commands(subject_, *directory, result_);
         workspace_.remove_directory(*directory);
-        for (const GatedRow& row : result_.rows) used_.push_back(row.id);
-        for (const CountedProgram& program : result_.programs) {
-            for (const CountedCost& cost : program.costs) used_.push_back(cost.id);
-        }
-    }
-
-    void add_known_errors() {
-        auto known = read_calibrations(options_.calibrations);
-        if (!known && options_.calibrate) return result_.add_doubt(known.error().message);
-        if (!known) {
-            result_.notes.push_back(known.error().message);
-            return;
-        }
-        if (options_.calibrate) measure_errors(*known);
-        for (std::size_t i = 0; i < rows_.size(); ++i) {
-            const auto found = known->find(workload_key(rows_[i]));
-            if (found != known->end() && found->second.say_something())
-                result_.rows[i].calibration = found->second.rates;
-        }
     }
 
     // The second half of the rows are those of the first, slowed down.
-    void measure_errors(Calibrations& known) {
-        SeededRandom random(options_.seed);
-        const std::size_t count = rows_.size() / 2;
-        for (std::size_t i = 0; i < count; ++i) {
-            const GatedRow& row = result_.rows[i];
-            progress(fmt::format("{}: simulating gate runs with the measured pairs", row.name));
-            const std::string note =
-                add_calibration(known[workload_key(rows_[i])],
-                                {.equal = row.outcome.first,
-                                 .slowed = result_.rows[count + i].outcome.first,
-                                 .slower_percent = kSlowerPercent},
-                                row.bar, options_.rules, random);
-            if (!note.empty()) result_.add_doubt(fmt::format("{}: {}", row.name, note));
-        }
-        const Status written = write_calibrations(options_.calibrations, known);
-        if (!written) result_.add_doubt(written.error().message);
+    std::optional<CalibrationPairs> calibration_pairs(std::size_t row) const {
+        const std::size_t slowed = row + rows_.size() / 2;
+        if (slowed >= rows_.size()) return std::nullopt;
+        return CalibrationPairs{.equal = result_.rows[row].outcome.first,
+                                .slowed = result_.rows[slowed].outcome.first,
+                                .slower_percent = kSlowerPercent};
     }
 
     // Fails if the row cannot be measured on the build.
@@ -287,7 +207,7 @@ private:
         first_pair_ns_.push_back(pair_ns);
         const bool has_warned = !budget_warning_.empty();
         budget_warning_ = budget_warning(first_pair_ns_, options_.rules);
-        if (!has_warned && !budget_warning_.empty()) progress(budget_warning_);
+        if (!has_warned && !budget_warning_.empty()) options_.progress(budget_warning_);
     }
 
     void take(Session& session, const NextPair& next) {
@@ -321,10 +241,10 @@ private:
         const bool alone = taken.base.turns.size() == 1;
         pair.retaken = alone && !pair.disturbance.empty() && session.retake(next);
         if (!pair.retaken) session.add(next, 1, pair.ratio, now_ns() - begin_ns);
-        progress(fmt::format("{}, pair {}{}: {}{}", gated.name, next.index + 1,
-                             next.confirms ? " of the confirmation" : "",
-                             pair_text(gated.unit, pair),
-                             pair.retaken ? ", disturbed and will be repeated" : ""));
+        options_.progress(fmt::format("{}, pair {}{}: {}{}", gated.name, next.index + 1,
+                                      next.confirms ? " of the confirmation" : "",
+                                      pair_text(gated.unit, pair),
+                                      pair.retaken ? ", disturbed and will be repeated" : ""));
         if (gated.pairs.empty()) check_budget(now_ns() - begin_ns);
         gated.pairs.push_back(std::move(pair));
     }
@@ -340,7 +260,8 @@ private:
         GatedRow& gated = result_.rows[index];
         const bool base_failed = !taken.base.status;
         const std::string& error = (base_failed ? taken.base : taken.head).status.error().message;
-        progress(fmt::format("{}: {}: {}", gated.name, base_failed ? "base" : "head", error));
+        options_.progress(
+            fmt::format("{}: {}: {}", gated.name, base_failed ? "base" : "head", error));
         if (++failures_[{index, base_failed}] <= kMostFailures) return;
         if (base_failed) {
             gated.left_out = "the base fails: " + error;
@@ -351,8 +272,13 @@ private:
     }
 
     void note_unused_acceptance() {
+        std::set<std::string> ids;
+        for (const GatedRow& row : result_.rows) ids.insert(row.id);
+        for (const CountedProgram& program : result_.programs) {
+            for (const CountedCost& cost : program.costs) ids.insert(cost.id);
+        }
         for (const Accepted& accepted : subject_.accepted.rows) {
-            if (std::ranges::find(used_, accepted.row) != used_.end()) continue;
+            if (ids.contains(accepted.row)) continue;
             result_.notes.push_back(
                 fmt::format("Perf-Accept: {}: the scenario has no such row, so the line is ignored",
                             accepted.row));
@@ -367,7 +293,6 @@ private:
     Meter meter_;
     const std::vector<GateRow> rows_;
     std::map<std::pair<std::size_t, bool>, std::uint32_t> failures_;  // By row, and side.
-    std::vector<std::string> used_;  // Rows whose accepted loss was asked for.
     std::vector<std::uint64_t> first_pair_ns_;
     std::string budget_warning_;
     GateResult result_;
@@ -405,6 +330,94 @@ std::vector<GateRow> gate_rows(const Scenario& scenario) {
         }
     }
     return rows;
+}
+
+std::optional<Accepted> accepted_for(const GateSubject& subject, const std::string& id) {
+    const Accepted* found = subject.accepted.find(id);
+    return found == nullptr ? std::nullopt : std::optional(*found);
+}
+
+CountedProgram count_builds(const std::string& name, std::size_t kinds, const GateSubject& subject,
+                            const GateOptions& options,
+                            const std::function<Result<Costs>(const Build&)>& count) {
+    CountedProgram program{.name = name, .left_out = "", .costs = {}};
+    Costs base{}, head{};
+    do {
+        const auto base_take = count(subject.base);
+        const auto head_take = base_take ? count(subject.head) : base_take;
+        if (!head_take) {
+            program.left_out = head_take.error().message;
+            break;
+        }
+        if (base_take->front() == 0 || head_take->front() == 0) {
+            program.left_out = "callgrind counted no instructions";
+            break;
+        }
+        const bool first = program.takes++ == 0;
+        base = first ? *base_take : smaller_of(base, *base_take);
+        head = first ? *head_take : smaller_of(head, *head_take);
+        program.costs.clear();
+        for (std::size_t i = 0; i < kinds; ++i) {
+            const auto cost = static_cast<Cost>(i);
+            CountedCost counted{.id = as_file_name(fmt::format("{} {}", name, cost_name(cost))),
+                                .change = change_of(cost, base, head),
+                                .limit = options.cost_limit};
+            counted.accepted = accepted_for(subject, counted.id);
+            if (counted.accepted) counted.limit = std::max(counted.limit, counted.accepted->share);
+            program.costs.push_back(std::move(counted));
+        }
+    } while (program.takes < kMostTakes && noted_signal() == 0 &&
+             std::ranges::any_of(program.costs, may_be_chance));
+    return program;
+}
+
+Session begin_session(const GateResult& result, const GateOptions& options,
+                      std::uint64_t begin_ns) {
+    std::vector<double> bars(result.rows.size());
+    std::ranges::transform(result.rows, bars.begin(), &GatedRow::bar);
+    SessionRules rules = options.rules;
+    // As many pairs as there can be, whatever they say.
+    if (options.calibrate) rules.first.looks = {rules.first.looks.back()};
+    Session session(bars, rules, options.seed, begin_ns);
+    for (std::size_t i = 0; i < bars.size(); ++i) {
+        const std::string why = result.rows[i].left_out + result.rows[i].failed;
+        if (!why.empty()) session.give_up(i, why);
+    }
+    return session;
+}
+
+void end_session(const Session& session, const std::string& budget_warning, GateResult& result) {
+    for (std::size_t i = 0; i < session.row_count(); ++i)
+        result.rows[i].outcome = session.outcome(i);
+    if (session.out_of_time() && !budget_warning.empty()) result.notes.push_back(budget_warning);
+}
+
+void add_known_errors(
+    const GateOptions& options, GateResult& result,
+    const std::function<std::string(std::size_t row)>& key_of,
+    const std::function<std::optional<CalibrationPairs>(std::size_t row)>& pairs_of) {
+    if (options.calibrations.empty()) return;
+    auto known = read_calibrations(options.calibrations);
+    if (!known && options.calibrate) return result.add_doubt(known.error().message);
+    if (!known) return result.notes.push_back(known.error().message);
+    SeededRandom random(options.seed);
+    for (std::size_t i = 0; i < result.rows.size(); ++i) {
+        GatedRow& row = result.rows[i];
+        const std::string key = key_of(i);
+        if (const auto pairs = options.calibrate ? pairs_of(i) : std::nullopt) {
+            options.progress(
+                fmt::format("{}: simulating gate runs with the measured pairs", row.name));
+            const std::string note =
+                add_calibration((*known)[key], *pairs, row.bar, options.rules, random);
+            if (!note.empty()) result.add_doubt(fmt::format("{}: {}", row.name, note));
+        }
+        const auto found = known->find(key);
+        if (found != known->end() && found->second.say_something())
+            row.calibration = found->second.rates;
+    }
+    if (!options.calibrate) return;
+    const Status written = write_calibrations(options.calibrations, *known);
+    if (!written) result.add_doubt(written.error().message);
 }
 
 Result<GateResult> run_gate(const GateSubject& subject, const Registry& registry,

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -32,6 +33,10 @@ struct GateOptions {
     bool counts = true;
     bool times = true;
     std::function<void(const std::string&)> on_progress = {};  // One line about what was done.
+
+    void progress(const std::string& line) const {
+        if (on_progress) on_progress(line);
+    }
 };
 
 // What is compared, and what was said about it.
@@ -47,6 +52,26 @@ struct GateSubject {
 
 // Every row of the scenario on every one of its systems.
 std::vector<GateRow> gate_rows(const Scenario& scenario);
+
+// The following steps are the same for the rows of a scenario and for a user's commands.
+
+// Returns the regression that a commit message accepts for the row or cost `id`.
+std::optional<Accepted> accepted_for(const GateSubject& subject, const std::string& id);
+// Counts both builds with `count`, and judges the first `kinds` costs.  It repeats that after a
+// small rise, because chance only adds to a count.
+CountedProgram count_builds(const std::string& name, std::size_t kinds, const GateSubject& subject,
+                            const GateOptions& options,
+                            const std::function<Result<Costs>(const Build&)>& count);
+// Returns a session for the result's rows, which has given up the rows that cannot be measured.
+Session begin_session(const GateResult& result, const GateOptions& options, std::uint64_t begin_ns);
+// Stores the outcome of each row, and the warning if the budget was too short.
+void end_session(const Session& session, const std::string& budget_warning, GateResult& result);
+// Adds the calibrated error rates to the rows.  A calibration first measures the rates, from the
+// pairs that `pairs_of` returns for a row.  `key_of` names a row in the calibration file.
+void add_known_errors(
+    const GateOptions& options, GateResult& result,
+    const std::function<std::string(std::size_t row)>& key_of,
+    const std::function<std::optional<CalibrationPairs>(std::size_t row)>& pairs_of);
 
 // Writes gate.json, comment.md and junit.xml into `out`, whatever the verdict, and also when it is
 // interrupted.  An error: nothing could be begun; kInvalidArgument when the scenario is to blame.

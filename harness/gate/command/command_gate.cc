@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cmath>
 #include <filesystem>
 #include <map>
 #include <optional>
@@ -11,7 +10,6 @@
 
 #include "harness/driver/command_template.h"
 #include "harness/driver/secrets.h"
-#include "harness/gate/calibration_file.h"
 #include "harness/gate/command/benchmark_presence.h"
 #include "harness/gate/gate_words.h"
 #include "harness/metrics/paced_clock.h"
@@ -25,8 +23,6 @@ namespace {
 
 // A command that fails once may have met a problem of the machine.
 constexpr std::uint32_t kCommandAttempts = 3;
-constexpr std::uint32_t kInstructionCounts = 3;
-constexpr double kCertainRise = 0.10;
 
 using FiguresByName = std::map<std::string, BenchmarkFigure>;
 
@@ -69,6 +65,15 @@ bool has_result(const BenchmarkFigure* figure) {
     return figure != nullptr && figure->error.empty();
 }
 
+std::string calibration_key(const GatedRow& row) {
+    return row.id + "-" + sha256_hex(row.workload + row.name).substr(0, 12);
+}
+
+std::optional<CalibrationPairs> calibration_pairs(const GatedRow& row) {
+    if (!row.left_out.empty() || !row.failed.empty()) return std::nullopt;
+    return CalibrationPairs{.equal = row.outcome.first};
+}
+
 class CommandGate {
 public:
     CommandGate(const std::vector<BenchmarkCommand>& commands, const GateSubject& subject,
@@ -90,14 +95,12 @@ public:
         warm_up();
         if (noted_signal() == 0) measure(begin_ns);
         judge_missing_results();
-        if (!options_.calibrations.empty()) add_known_errors();
+        add_known_errors(
+            options_, result_, [&](std::size_t row) { return calibration_key(result_.rows[row]); },
+            [&](std::size_t row) { return calibration_pairs(result_.rows[row]); });
     }
 
 private:
-    void progress(const std::string& line) const {
-        if (options_.on_progress) options_.on_progress(line);
-    }
-
     // Returns the name of a command's program.  A number follows if several commands have that
     // name.
     std::string label_of(std::size_t index) const {
@@ -110,35 +113,16 @@ private:
         return is_shared ? fmt::format("{} {}", name, index + 1) : name;
     }
 
-    std::optional<Accepted> accepted(const std::string& id) const {
-        const Accepted* found = subject_.accepted.find(id);
-        return found == nullptr ? std::nullopt : std::optional(*found);
-    }
-
-    // Counts both builds, and repeats that for a small rise, because chance only adds instructions.
+    // Counts the instructions of a command on both builds.
     void count(std::size_t index) {
-        CountedProgram program{.name = label_of(index), .left_out = "", .costs = {}};
-        CountedCost cost{.id = as_file_name(program.name + " instructions"), .change = {}};
-        cost.accepted = accepted(cost.id);
-        cost.limit = std::max(options_.cost_limit, cost.accepted ? cost.accepted->share : 0);
-        Costs base{HUGE_VAL};
-        Costs head{HUGE_VAL};
-        do {
-            progress(program.name + ": counting instructions");
-            const auto of_base = meter_.count_instructions(commands_[index], subject_.base);
-            const auto of_head =
-                of_base ? meter_.count_instructions(commands_[index], subject_.head) : of_base;
-            if (!of_head) {
-                program.left_out = of_head.error().message;
-                break;
-            }
-            base = smaller_of(base, {static_cast<double>(*of_base)});
-            head = smaller_of(head, {static_cast<double>(*of_head)});
-            cost.change = change_of(Cost::kInstructions, base, head);
-            program.costs = {cost};
-        } while (++program.takes < kInstructionCounts && cost.regressed() &&
-                 cost.change.rise < kCertainRise);
-        result_.programs.push_back(std::move(program));
+        options_.progress(label_of(index) + ": counting instructions");
+        const auto instructions = [&](const Build& build) -> Result<Costs> {
+            const auto counted = meter_.count_instructions(commands_[index], build);
+            if (!counted) return counted.error();
+            return Costs{static_cast<double>(*counted)};
+        };
+        result_.programs.push_back(
+            count_builds(label_of(index), 1, subject_, options_, instructions));
     }
 
     // Runs the command on both builds.  It starts again if either of them fails.
@@ -222,7 +206,7 @@ private:
     void warm_up() {
         std::vector<std::uint64_t> pair_ns;
         for (std::size_t i = 0; i < commands_.size(); ++i) {
-            progress(label_of(i) + ": warming up");
+            options_.progress(label_of(i) + ": warming up");
             const std::uint64_t begin_ns = machine_clock().monotonic_ns();
             const CommandPair pair = take_pair(i, false);
             if (noted_signal() != 0) return;
@@ -230,7 +214,7 @@ private:
             record_presence(i, pair);
         }
         budget_warning_ = budget_warning(pair_ns, options_.rules);
-        if (!budget_warning_.empty()) progress(budget_warning_);
+        if (!budget_warning_.empty()) options_.progress(budget_warning_);
     }
 
     // Returns the name by which Perf-Accept knows a row.  A hash follows if the letters and digits
@@ -252,7 +236,7 @@ private:
                      .left_out = "",
                      .unit = figure.unit,
                      .unit_name = printable(figure.unit_name)};
-        set_threshold(row, options_.rules.first.bar, accepted(row.id), result_.notes);
+        set_threshold(row, options_.rules.first.bar, accepted_for(subject_, row.id), result_.notes);
         // The removal of a benchmark includes its allocations.
         const Accepted* removal =
             figure.metric.empty() ? nullptr
@@ -301,16 +285,8 @@ private:
     }
 
     void measure(std::uint64_t begin_ns) {
-        std::vector<double> bars(result_.rows.size());
-        std::ranges::transform(result_.rows, bars.begin(), &GatedRow::bar);
-        SessionRules rules = options_.rules;
-        if (options_.calibrate) rules.first.looks = {rules.first.looks.back()};
-        Session session(bars, rules, options_.seed, begin_ns);
-        for (std::size_t i = 0; i < bars.size(); ++i) {
-            const GatedRow& row = result_.rows[i];
-            const std::string why = row.left_out + row.failed;
-            if (!why.empty()) session.give_up(i, why);
-        }
+        Session session = begin_session(result_, options_, begin_ns);
+        const SessionRules& rules = options_.rules;
         const std::vector<bool> orders =
             draw_orders(rules.first.looks.back() + rules.confirm.looks.back(), options_.seed);
         std::vector<std::size_t> pairs_taken(commands_.size(), 0);
@@ -329,15 +305,14 @@ private:
                          {.head_first = head_first,
                           .only_suspects = selected.has_value(),
                           .took_ns = machine_clock().monotonic_ns() - pair_begin_ns});
-            progress(selected ? fmt::format("{}, pair {} of the suspected benchmarks: {} rows are "
-                                            "undecided",
-                                            label_of(index), next->index + 1, undecided)
-                              : fmt::format("{}, pair {}: {} rows are undecided", label_of(index),
-                                            pairs_taken[index], undecided));
+            options_.progress(
+                selected ? fmt::format("{}, pair {} of the suspected benchmarks: {} rows are "
+                                       "undecided",
+                                       label_of(index), next->index + 1, undecided)
+                         : fmt::format("{}, pair {}: {} rows are undecided", label_of(index),
+                                       pairs_taken[index], undecided));
         }
-        for (std::size_t i = 0; i < bars.size(); ++i) result_.rows[i].outcome = session.outcome(i);
-        if (session.out_of_time() && !budget_warning_.empty())
-            result_.notes.push_back(budget_warning_);
+        end_session(session, budget_warning_, result_);
     }
 
     // Gives the pair to every undecided row of its command.  Returns how many are still undecided.
@@ -379,31 +354,6 @@ private:
             if (session.wanted_by(i)) ++undecided;
         }
         return undecided;
-    }
-
-    // Adds the calibrated error rates to the rows, and measures them first if that was requested.
-    void add_known_errors() {
-        auto known = read_calibrations(options_.calibrations);
-        if (!known && options_.calibrate) return result_.add_doubt(known.error().message);
-        if (!known) return result_.notes.push_back(known.error().message);
-        SeededRandom random(options_.seed);
-        for (GatedRow& row : result_.rows) {
-            const std::string key =
-                row.id + "-" + sha256_hex(row.workload + row.name).substr(0, 12);
-            if (options_.calibrate && row.left_out.empty() && row.failed.empty()) {
-                progress(fmt::format("{}: simulating gate runs with the measured pairs", row.name));
-                const std::string note = add_calibration(
-                    (*known)[key], {.equal = row.outcome.first}, row.bar, options_.rules, random);
-                if (!note.empty()) result_.add_doubt(fmt::format("{}: {}", row.name, note));
-            }
-            const auto found = known->find(key);
-            if (found != known->end() && found->second.say_something()) {
-                row.calibration = found->second.rates;
-            }
-        }
-        if (!options_.calibrate) return;
-        const Status written = write_calibrations(options_.calibrations, *known);
-        if (!written) result_.add_doubt(written.error().message);
     }
 
     const std::vector<BenchmarkCommand>& commands_;
