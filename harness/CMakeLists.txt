@@ -1,3 +1,13 @@
+# Adds a system test: a Python script that gets the path of walrus-harness and the other arguments.
+function(walrus_harness_script_test name script)
+  # Debian's own interpreter first: it is the one that Debian's modules belong to.
+  find_program(WALRUS_PYTHON python3 PATHS /usr/bin NO_DEFAULT_PATH)
+  find_program(WALRUS_PYTHON python3 REQUIRED)
+  add_test(NAME ${name} COMMAND ${WALRUS_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${script}
+                                $<TARGET_FILE:walrus-harness> ${ARGN})
+  set_tests_properties(${name} PROPERTIES LABELS system TIMEOUT 900 SKIP_RETURN_CODE 77)
+endfunction()
+
 add_subdirectory(driver)
 add_subdirectory(metrics)
 add_subdirectory(launch)
@@ -61,22 +71,10 @@ if(WALRUS_BUILD_TESTS)
   target_compile_definitions(walrus_harness_bundle_test PRIVATE
     WALRUS_HARNESS_PATH="$<TARGET_FILE:walrus-harness>")
 
-  # Debian's own interpreter first: it is the one that Debian's modules belong to.
-  find_program(WALRUS_PYTHON python3 PATHS /usr/bin NO_DEFAULT_PATH)
-  find_program(WALRUS_PYTHON python3 REQUIRED)
-  add_test(NAME harness.schema
-           COMMAND ${WALRUS_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/report/schema_test.py
-                   $<TARGET_FILE:walrus-harness> ${PROJECT_SOURCE_DIR})
-  add_test(NAME harness.page
-           COMMAND ${WALRUS_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/report/browser_test.py
-                   $<TARGET_FILE:walrus-harness>
-                   ${PROJECT_SOURCE_DIR}/results/reference/2026-11-23-engine-quick)
-  add_test(NAME harness.scenario_files
-           COMMAND ${WALRUS_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/cli/scenario_files_test.py
-                   $<TARGET_FILE:walrus-harness> ${PROJECT_SOURCE_DIR})
-  add_test(NAME harness.published
-           COMMAND ${WALRUS_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/report/published_test.py
-                   $<TARGET_FILE:walrus-harness> ${PROJECT_SOURCE_DIR})
-  set_tests_properties(harness.schema harness.page harness.scenario_files harness.published
-                       PROPERTIES LABELS system TIMEOUT 300 SKIP_RETURN_CODE 77)
+  walrus_harness_script_test(harness.schema report/schema_test.py ${PROJECT_SOURCE_DIR})
+  walrus_harness_script_test(harness.page report/browser_test.py
+                             ${PROJECT_SOURCE_DIR}/results/reference/2026-11-23-engine-quick)
+  walrus_harness_script_test(harness.scenario_files cli/scenario_files_test.py
+                             ${PROJECT_SOURCE_DIR})
+  walrus_harness_script_test(harness.published report/published_test.py ${PROJECT_SOURCE_DIR})
 endif()

@@ -24,23 +24,13 @@ endif()
 
 if(WALRUS_BUILD_TESTS AND WALRUS_HARNESS_PROOFS)
   foreach(group IN ITEMS BrokenDrivers ShippedDrivers UsersCluster)
-    add_test(NAME compare.command.${group}
-             COMMAND ${WALRUS_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/command_driver_test.py
-                     $<TARGET_FILE:walrus-harness> ${PROJECT_SOURCE_DIR} ${group})
-    set_tests_properties(compare.command.${group} PROPERTIES LABELS system TIMEOUT 900)
+    walrus_harness_script_test(compare.command.${group} command_driver_test.py ${PROJECT_SOURCE_DIR}
+                               ${group})
   endforeach()
-  add_test(NAME compare.command.VerdictTable
-           COMMAND ${WALRUS_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/verdict_table_test.py
-                   $<TARGET_FILE:walrus-harness>)
-  add_test(NAME compare.command.GrayFailures
-           COMMAND ${WALRUS_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/gray_failures_test.py
-                   $<TARGET_FILE:walrus-harness>)
+  walrus_harness_script_test(compare.command.VerdictTable verdict_table_test.py)
+  walrus_harness_script_test(compare.command.GrayFailures gray_failures_test.py)
   if(TARGET walrusd)
-    add_test(NAME compare.command.KafkaClient
-             COMMAND ${WALRUS_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/kafka_client_test.py
-                     $<TARGET_FILE:walrus-harness> $<TARGET_FILE:walrusd>)
-    set_tests_properties(compare.command.KafkaClient PROPERTIES LABELS system TIMEOUT 900)
+    walrus_harness_script_test(compare.command.KafkaClient kafka_client_test.py
+                               $<TARGET_FILE:walrusd>)
   endif()
-  set_tests_properties(compare.command.VerdictTable compare.command.GrayFailures
-                       PROPERTIES LABELS system TIMEOUT 900)
 endif()

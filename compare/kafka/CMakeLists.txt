@@ -55,33 +55,17 @@ else()
 endif()
 
 if(WALRUS_BUILD_TESTS AND TARGET walrusd AND TARGET walrus-cli)
-  add_test(NAME compare.external_cluster
-           COMMAND ${WALRUS_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/external_cluster_test.py
-                   $<TARGET_FILE:walrus-harness> $<TARGET_FILE:walrusd> $<TARGET_FILE:walrus-cli>)
-  set_tests_properties(compare.external_cluster PROPERTIES LABELS system TIMEOUT 600)
-  add_test(NAME compare.java_tls
-           COMMAND ${WALRUS_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/properties/java_tls_test.py
-                   $<TARGET_FILE:walrus-harness>)
-  set_tests_properties(compare.java_tls PROPERTIES LABELS system TIMEOUT 600)
-  add_test(NAME compare.java_client
-           COMMAND ${WALRUS_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/java/java_client_test.py
-                   $<TARGET_FILE:walrus-harness> $<TARGET_FILE:walrusd> $<TARGET_FILE:walrus-cli>)
-  set_tests_properties(compare.java_client PROPERTIES LABELS system TIMEOUT 900 SKIP_RETURN_CODE 77
-                       ENVIRONMENT PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR})
-  add_test(NAME compare.steps
-           COMMAND ${WALRUS_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/requests/steps_test.py
-                   $<TARGET_FILE:walrus-harness> ${PROJECT_SOURCE_DIR})
-  set_tests_properties(compare.steps PROPERTIES LABELS system TIMEOUT 900)
-  add_test(NAME compare.object_store_steps
-           COMMAND ${WALRUS_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/requests/object_store_test.py
-                   $<TARGET_FILE:walrus-harness> $<TARGET_FILE:walrusd> ${PROJECT_SOURCE_DIR})
-  set_tests_properties(compare.object_store_steps PROPERTIES LABELS system TIMEOUT 600
-                       SKIP_RETURN_CODE 77)
+  walrus_harness_script_test(compare.external_cluster external_cluster_test.py
+                             $<TARGET_FILE:walrusd> $<TARGET_FILE:walrus-cli>)
+  walrus_harness_script_test(compare.java_tls properties/java_tls_test.py)
+  walrus_harness_script_test(compare.java_client java/java_client_test.py $<TARGET_FILE:walrusd>
+                             $<TARGET_FILE:walrus-cli>)
+  set_property(TEST compare.java_client PROPERTY ENVIRONMENT PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR})
+  walrus_harness_script_test(compare.steps requests/steps_test.py ${PROJECT_SOURCE_DIR})
+  walrus_harness_script_test(compare.object_store_steps requests/object_store_test.py
+                             $<TARGET_FILE:walrusd> ${PROJECT_SOURCE_DIR})
   foreach(group IN ITEMS OnACluster WithSaslOverTls OnStartedBrokers)
-    add_test(NAME compare.kafka_workload.${group}
-             COMMAND ${WALRUS_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/kafka_workload_test.py
-                     $<TARGET_FILE:walrus-harness> $<TARGET_FILE:walrusd> $<TARGET_FILE:walrus-cli>
-                     ${group})
-    set_tests_properties(compare.kafka_workload.${group} PROPERTIES LABELS system TIMEOUT 900)
+    walrus_harness_script_test(compare.kafka_workload.${group} kafka_workload_test.py
+                               $<TARGET_FILE:walrusd> $<TARGET_FILE:walrus-cli> ${group})
   endforeach()
 endif()

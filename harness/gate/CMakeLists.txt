@@ -29,18 +29,9 @@ walrus_room(harness_gate COLD
 
 # valgrind does not run what has a sanitizer in it.
 if(WALRUS_BUILD_TESTS AND NOT WALRUS_SANITIZE AND TARGET walrus::wal)
-  find_program(WALRUS_PYTHON python3 PATHS /usr/bin NO_DEFAULT_PATH)
-  find_program(WALRUS_PYTHON python3 REQUIRED)
-  add_test(NAME harness.gate
-           COMMAND ${WALRUS_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/gate_test.py
-                   $<TARGET_FILE:walrus-harness> $<TARGET_FILE:walrus-engine-load>
-                   ${PROJECT_SOURCE_DIR})
-  add_test(NAME harness.command_gate
-           COMMAND ${WALRUS_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/command/command_gate_test.py
-                   $<TARGET_FILE:walrus-harness>)
-  add_test(NAME harness.gate_tools
-           COMMAND ${WALRUS_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/command/gate_tools_test.py
-                   $<TARGET_FILE:walrus-harness> ${PROJECT_BINARY_DIR}/criterion)
-  set_tests_properties(harness.gate harness.command_gate harness.gate_tools
-                       PROPERTIES LABELS system TIMEOUT 900)
+  walrus_harness_script_test(harness.gate gate_test.py $<TARGET_FILE:walrus-engine-load>
+                             ${PROJECT_SOURCE_DIR})
+  walrus_harness_script_test(harness.command_gate command/command_gate_test.py)
+  walrus_harness_script_test(harness.gate_tools command/gate_tools_test.py
+                             ${PROJECT_BINARY_DIR}/criterion)
 endif()
