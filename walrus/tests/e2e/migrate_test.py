@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """walrus-cli migrate, backup and restore succeed only if the target has and keeps everything.
 
-The source is a Walrus broker.  scripts/measure/migration.py and migration_sources.py use Kafka.
+The source is a Walrus broker.  The tests in walrus/tests/migration use Kafka.
 """
 
 import gzip

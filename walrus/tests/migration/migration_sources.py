@@ -15,7 +15,6 @@ from pathlib import Path
 
 from confluent_kafka.admin import AdminClient, NewTopic  # type: ignore[import]
 
-import e2e_path  # noqa: F401
 from lib.changing_source import migrate_changing_source, records
 from lib.kafka_brokers import ROOT, KafkaBroker, wait_for_port
 from lib.one_and_three import SMALL
