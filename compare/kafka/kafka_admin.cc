@@ -176,11 +176,11 @@ Status remove_groups(const Settings& properties, const std::vector<std::string>&
 
 Status remove_topics(KafkaAdmin& admin, const std::vector<std::string>& names) {
     if (names.empty()) return {};
-    const Status deleted = admin.delete_topics(names);
+    Status deleted = admin.delete_topics(names);
     if (deleted || deleted.error().code != Errc::kNotFound) return deleted;
     // A batch reports only its first error, so a missing topic can hide another failure.
     for (const std::string& name : names) {
-        const Status one = admin.delete_topics({name});
+        Status one = admin.delete_topics({name});
         if (!one && one.error().code != Errc::kNotFound) return one;
     }
     return {};
