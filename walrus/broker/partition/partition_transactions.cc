@@ -52,6 +52,18 @@ std::optional<ProducerStamp> PartitionTransactions::due_marker(cluster::Producer
         commits ? ProducerStamp::kCommitMarker : ProducerStamp::kAbortMarker};
 }
 
+// A shard reads transactions from the main loop's metadata, which can be ahead of its own.  If a
+// later leader has ended a transaction there, a marker from that metadata could contradict the real
+// one, and reads would believe it although it is never committed.
+bool PartitionTransactions::has_successor() const {
+    const cluster::SegmentNumber known = partition_.topic()->last().number;
+    const member::LockedNotes main = core_.member->lock_notes();
+    const cluster::Topic* const latest = main.state.topic(partition_.place().topic);
+    return latest == nullptr ||
+           std::any_of(latest->segments.upper_bound(known), latest->segments.end(),
+                       [&](const auto& each) { return each.second.leader.node != core_.self(); });
+}
+
 AppendOutcome PartitionTransactions::check(const ProducerStamp& stamp) const {
     if (stamp.is_marker())
         return due_marker(stamp.id) == stamp ? AppendOutcome::kAppended
@@ -72,6 +84,7 @@ void PartitionTransactions::end_transaction(cluster::ProducerId producer, cluste
                 status ? self->end_transaction(producer, 0, done) : done({.status = status});
             });
     const std::optional<ProducerStamp> stamp = due_marker(producer);
+    if (has_successor()) return done({.status = not_leader(partition_.place().name)});
     if (!stamp) return done({.outcome = AppendOutcome::kNotInTransaction});
     std::string marker = records::marker_batch(
         static_cast<std::int64_t>(producer), static_cast<std::int16_t>(stamp->bare_epoch()),
@@ -87,6 +100,7 @@ void PartitionTransactions::abort_orphans() {
     orphans_due_ms_ = core_.loop.now_ms() + kOrphansMs;
     for (const auto& [producer, first] : std::map(partition_.ledger()->open)) {
         if (transaction_of(*core_.member, producer).has(partition_.place().topic)) continue;
+        if (has_successor()) return;
         log(LogLevel::kWarn,
             fmt::format("aborting a hanging transaction in partition {}-{}: producer id {} opened "
                         "it at offset {}, but the coordinator does not know it; its marker was "

@@ -32,6 +32,9 @@ public:
 
 private:
     std::optional<cluster::ProducerStamp> due_marker(cluster::ProducerId producer) const;
+    // Returns true if the newest metadata has a later segment with another leader.  The partition
+    // must exist.
+    bool has_successor() const;
 
     Core& core_;
     ClusterPartition& partition_;

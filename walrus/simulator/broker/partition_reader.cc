@@ -99,6 +99,9 @@ void PartitionReader::serve(BrokerHost& host, std::uint64_t from, std::uint64_t 
                        partition_.topic, partition_.partition, from, id, fetched.size_bytes,
                        fetched.high_watermark.value,
                        fetched.status ? "" : ", " + fetched.status.error().message);
+        for (const records::AbortedRange& range : fetched.aborted)
+            context_.trace("  producer {} aborted offsets {} to {}", range.producer,
+                           range.first.value, range.marker.value);
         Response response = decode(std::move(fetched), from);
         response.is_from_follower = is_follower;
         respond(std::move(response));

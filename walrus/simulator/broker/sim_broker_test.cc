@@ -172,6 +172,15 @@ TEST_F(SimBroker, ALeaderHidesOpenTransactionsFromAFetchForAFollower) {
     EXPECT_EQ(replayable_run(options).violation.value_or(""), "");
 }
 
+// In this run, a paused leader is asked for a marker after its successor has ended the transaction.
+TEST_F(SimBroker, ADeposedLeaderDoesNotHideACommittedTransaction) {
+    SimulationOptions options = options_for_seed(415'789);
+    options.gray_failure.reset();
+    options.workload = WorkloadKind::kTransactions;
+    options.has_object_store = options.is_sharded = true;
+    EXPECT_EQ(replayable_run(options).violation.value_or(""), "");
+}
+
 TEST_F(SimBroker, BrokersKeepTheirInvariantsUnderEveryFault) {
     const std::uint64_t first = test_number("WALRUS_SEED", 1);
     const std::uint64_t max_seeds = test_number("WALRUS_SIM_SEEDS", 300);
