@@ -44,6 +44,10 @@ protected:
         pids_[node] = ::fork();
         if (pids_[node] != 0) return {};
         ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+        // The kernel resumes the stopped members of a process group that becomes orphaned.  That
+        // can happen to the group of the test runner whenever another test's supervised process
+        // exits.
+        ::setpgid(0, 0);
         live();
         for (;;) ::pause();
     }
