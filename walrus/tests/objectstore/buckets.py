@@ -105,10 +105,6 @@ class MinioBucket:
     def read(self, key: str) -> bytes:
         return bytes(self.client.get_object(Bucket="history", Key=self.PREFIX + key)["Body"].read())
 
-    def download_url(self, key: str) -> str:
-        return str(self.client.generate_presigned_url(
-            "get_object", {"Bucket": "history", "Key": self.PREFIX + key}))
-
     def write(self, key: str, content: bytes) -> None:
         self.client.put_object(Bucket="history", Key=self.PREFIX + key, Body=content)
 
