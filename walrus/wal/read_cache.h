@@ -46,7 +46,8 @@ private:
     // Its memory is reused when the last owner lets go.  Immutable once it has been inserted.
     using Chunk = std::shared_ptr<MutableBytes>;
     // Each origin can claim half of the cache from the other one.  So reading an old backlog cannot
-    // evict all new records, and fast producers cannot evict what was read ahead.
+    // evict all new records, and fast producers cannot evict what was read ahead.  Written chunks
+    // lose that claim when they have not been used for a few seconds.
     enum Origin : std::uint8_t { kWritten, kRead };
     struct Key {
         std::uint64_t log = 0;
@@ -59,7 +60,7 @@ private:
         std::list<Key>::iterator place;
         // A chunk from the disk is not evicted while readers keep coming for its unread bytes.
         std::uint64_t unread_bytes = 0;
-        std::uint64_t protected_until_ns = 0;
+        std::uint64_t used_ns = 0;
     };
     using Entries = std::map<Key, Entry>;
 

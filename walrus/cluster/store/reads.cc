@@ -110,6 +110,17 @@ public:
         return bytes_ < plan_.max_bytes;
     }
 
+    // Returns how many bytes of the stream are worth reading next, or 0.  A large batch that turns
+    // out not to fit would be read in vain, so the next one is assumed to be like the last.
+    std::uint64_t wanted_bytes() const {
+        constexpr std::uint64_t kLargeBatchBytes = 4 << 10;
+        const std::uint64_t left = plan_.max_bytes - bytes_;
+        const std::uint64_t last = found_.batches.empty() ? 0 : found_.batches.back().data.size();
+        if (last >= kLargeBatchBytes && last > left) return 0;
+        const bool must_skip = found_.batches.empty() && plan_.upper.length > 0;
+        return std::min(kPageBytes, left) + (must_skip ? CopyIndex::kEveryBytes : kLargeBatchBytes);
+    }
+
 private:
     const ReadPlan& plan_;
     Found& found_;
@@ -156,6 +167,8 @@ Result<ReadPlan> ReplicaStore::plan(const cluster::SegmentKey& key, std::uint64_
         else if (end.length < first)
             plan->from = std::max(plan->from, end.at);
     }
+    if (plan->upper.length == 0) return plan;
+    if (const auto at = read_ends_.find(copy.stream, first)) resume_at(*plan, *at);
     return plan;
 }
 
@@ -163,8 +176,8 @@ Result<Found> ReplicaStore::look(const ReadPlan& plan, bool recent) const {
     if (plan.adopted != nullptr) return adopted_->read(plan, recent);
     Found found;
     Finder finder(plan, found);
-    const std::uint64_t bytes = std::min(kPageBytes, plan.max_bytes) + CopyIndex::kEveryBytes;
-    for (Offset at = search_stream(plan, recent);;) {
+    Offset at = search_stream(plan, recent);
+    while (const std::uint64_t bytes = finder.wanted_bytes()) {
         wal::Wal& log = plan.log->wal();
         Result<wal::RecordBatch> read =
             recent ? log.read_recent(plan.topic, at, bytes) : log.read_at(plan.topic, at, bytes);
@@ -192,7 +205,8 @@ void ReplicaStore::note_end(const cluster::SegmentKey& key, const Place& next) {
         return;
     }
     Copy& copy = found->second;
-    copy.ends[copy.next_end++ % copy.ends.size()] = next;
+    Place& oldest = copy.ends[copy.next_end++ % copy.ends.size()];
+    read_ends_.note(copy.stream, std::exchange(oldest, next));  // Its reader may be a slow one.
 }
 
 std::optional<CopyIndex> ReplicaStore::index(const cluster::SegmentKey& key) const {

@@ -35,7 +35,7 @@ private:
 
 using RetiredCopies = CompactMap<cluster::SegmentKey, RetiredCopy>;
 
-// Remembers where recent reads of retired replicas have ended, so that a sequential reader needs no
+// Remembers where recent reads of replicas have ended, so that a sequential reader needs no
 // search.  Its size is fixed.  Used by one thread.
 class ReadEnds {
 public:

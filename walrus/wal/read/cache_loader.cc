@@ -96,7 +96,7 @@ bool CacheLoader::can_queue(Lsn begin) const {
 
 void CacheLoader::read_ahead(Lsn begin) {
     const std::uint64_t limit =
-        std::min(kReadAheadChunks, cache_.arena_->limit_bytes() / kCacheChunkBytes / 4);
+        std::min(kReadAheadChunks, cache_.arena_->limit_bytes() / kCacheChunkBytes / 8);
     // The loader's thread will copy the newest chunks from the ring.
     const Lsn end = files_.is_sorted(files_.number_of(begin)) ? Lsn{UINT64_MAX} : next_copy_;
     for (std::uint64_t i = 0; i < limit && begin < end; ++i, begin = chunk_end(begin)) {

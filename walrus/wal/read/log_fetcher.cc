@@ -164,6 +164,9 @@ std::optional<LogFetcher::Piece> LogFetcher::next_piece() const {
         if (!stretch.end) return std::nullopt;
         if (*stretch.end > end) {
             const Lsn begin = std::max(stretch.lsn, end);
+            // A short stretch that exceeds the demand is usually one frame, which will not be used.
+            const std::uint64_t length = *stretch.end - stretch.lsn;
+            if (known > 0 && length <= size && known + length > aim_wanted_) return std::nullopt;
             return Piece{begin, std::min(*stretch.end - begin, size)};
         }
         known += *stretch.end - stretch.lsn;

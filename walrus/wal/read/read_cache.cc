@@ -11,6 +11,8 @@ namespace {
 // Without this protection, a cache that is too small would evict chunks before their use, and the
 // disk would read them again and again.
 constexpr std::uint64_t kUnreadProtectionNs = 2'000'000'000;
+// Consumers that lag by more than this are no better off than those that read a backlog.
+constexpr std::uint64_t kWrittenStaleNs = 3'000'000'000;
 // Evicting a chunk frees no memory while a reader uses it, so a few are tried.
 constexpr int kEvictionAttempts = 4;
 
@@ -45,8 +47,7 @@ ReadCache::Chunk ReadCache::find(const Key& key, std::uint64_t length) {
     std::list<Key>& recent = recent_[entry.origin];
     recent.splice(recent.end(), recent, entry.place);
     entry.unread_bytes -= std::min(entry.unread_bytes, length);
-    entry.protected_until_ns =
-        entry.unread_bytes > 0 ? clock_.monotonic_ns() + kUnreadProtectionNs : 0;
+    entry.used_ns = clock_.monotonic_ns();
     return entry.chunk;
 }
 
@@ -77,8 +78,7 @@ void ReadCache::insert(const Key& key, Chunk chunk, Origin origin, std::uint64_t
     const auto [entry, is_new] = entries_.try_emplace(key);
     if (!is_new) return;
     entry->second = {std::move(chunk), origin, recent_[origin].insert(recent_[origin].end(), key),
-                     unread_bytes,
-                     unread_bytes > 0 ? clock_.monotonic_ns() + kUnreadProtectionNs : 0};
+                     unread_bytes, clock_.monotonic_ns()};
 }
 
 void ReadCache::erase(std::uint64_t log, Lsn begin, Lsn end) {
@@ -89,10 +89,15 @@ void ReadCache::erase(std::uint64_t log, Lsn begin, Lsn end) {
 
 bool ReadCache::evict_one(std::uint64_t now_ns, bool only_written) {
     const std::lock_guard lock(mutex_);
-    const bool takes_read = !only_written && recent_[kRead].size() > recent_[kWritten].size();
+    const bool has_stale_written =
+        !recent_[kWritten].empty() &&
+        entries_.at(recent_[kWritten].front()).used_ns + kWrittenStaleNs <= clock_.monotonic_ns();
+    const bool takes_read =
+        !only_written && !has_stale_written && recent_[kRead].size() > recent_[kWritten].size();
     for (const Key& key : recent_[takes_read ? kRead : kWritten]) {
         const auto entry = entries_.find(key);
-        if (entry->second.protected_until_ns > now_ns) continue;
+        if (entry->second.unread_bytes > 0 && entry->second.used_ns + kUnreadProtectionNs > now_ns)
+            continue;
         remove(entry);
         return true;
     }

@@ -3,6 +3,17 @@
 #include "walrus/base/crc32c.h"
 
 namespace walrus::wal {
+namespace {
+
+// Returns true if the last record is large and another one like it would not fit.  Finding out
+// whether the next one fits would cost a read from another part of the file.
+bool is_nearly_full(const RecordBatch& out, const ReadLimit& limit) {
+    constexpr std::uint64_t kLargeRecordBytes = 4 << 10;
+    const std::uint64_t last = out.empty() ? 0 : out.back().data.size();
+    return last >= kLargeRecordBytes && out.data_bytes() + last > limit.max_bytes;
+}
+
+}  // namespace
 
 TopicReader::TopicReader(FetchConfig config, LogFiles& files, LogWriter& writer,
                          std::shared_ptr<BufferPool> pool, std::uint32_t topic_id)
@@ -204,6 +215,7 @@ Status TopicReader::read(Offset from, const ReadLimit& limit, const LocateFrame&
         }
         cursor_.advance(frame);
         passed = ours ? 0 : passed + frame.size;
+        if (ours && is_stretch_over() && is_nearly_full(out, limit)) break;
     }
     return {};
 }
