@@ -1,8 +1,8 @@
 walrus_room(broker
   HEADERS broker.h broker_options.h call_codec.h cluster_broker.h cluster_notebook.h core.h
           counters.h latency_histogram.h notes.h outcomes.h proposer.h timed_env.h turns.h types.h
-          worker_pool.h compaction/compaction.h compaction/compaction_plan.h compaction/compactor.h
-          compaction/key_sieve.h groups/consumer_group.h groups/group_types.h groups/groups.h
+          worker_pool.h
+          groups/consumer_group.h groups/group_types.h groups/groups.h
           groups/kept_groups.h groups/offsets.h partition/abort_search.h partition/batch_cursor.h
           partition/expiry.h partition/local_reads.h partition/partition.h
           partition/partition_trim.h partition/placed_batches.h partition/reader.h
@@ -13,14 +13,15 @@ walrus_room(broker
           transactions/pending_offsets.h transactions/transaction.h
           transactions/transaction_coordinator.h transactions/transaction_types.h
           transactions/transactional_ids.h transactions/check_queue.h
-          transactions/open_transaction_index.h transactions/implicit_adds.h
+          transactions/open_transaction_index.h
           upgrade/group_offsets.h upgrade/offset_record.h mutants.h
           partition/fetch_gaps.h partition/record_validation.h partition/segment_summary.h
           groups/group_world.h groups/held_partitions.h groups/offset_expiry.h
           groups/offset_writer.h groups/subscription.h groups/target_assignment.h
           partition/partition_appender.h partition/partition_reader.h
           partition/partition_transactions.h partition/partition_watches.h
-          partition/time_search.h shards/partition_directory.h shards/shared_offsets.h
+          partition/time_search.h shards/partition_directory.h partition/shared_offsets.h
+          partition/partition_view.h
           remote/bucket.h remote/checkpoint_format.h remote/object_format.h remote/remote_context.h
           remote/remote_status.h remote/remote_storage.h remote/restore.h remote/uploader.h
           remote/checkpoint_writer.h remote/cleaner.h remote/cluster_cut.h remote/object_filler.h
@@ -55,7 +56,7 @@ walrus_room(broker
           topics/start_offsets.cc transactions/transaction_requests.cc
           groups/consumer_group_host.cc groups/group_world.cc groups/offset_expiry.cc
           groups/offset_writer.cc groups/topic_lists.cc
-          shards/remote_partition.cc shards/shard_broker.cc shards/shard_client.cc
+          partition/partition_view.cc shards/shard_broker.cc shards/shard_client.cc
           shards/partition_directory.cc shards/cluster_loop_broker.cc
           remote/bucket.cc remote/checkpoint_format.cc remote/checkpoint_writer.cc
           remote/cleaner.cc remote/cluster_cut.cc remote/extent_cache.cc remote/object_commit.cc

@@ -38,15 +38,15 @@ inline constexpr std::string_view kOffsetsTopic = "__consumer_offsets";
 // Makes bytes last as long as the result.  Null: they have to be copied.
 using KeepBytes = std::function<std::shared_ptr<const void>(Bytes)>;
 
-// One partition.  Lives as long as its topic, until whoever asked it is answered, and as long as
-// somebody keeps it with shared_from_this(), as who uses it in a later turn of the loop has to.
-// After its topic is deleted every call says kNotFound.
+// The records of one partition, on the loop of the shard that owns them.  The object is freed once
+// the topic is deleted and all pending callbacks have run.  To use it in a later iteration of the
+// loop, hold a reference from shared_from_this().  After the deletion, calls fail with kNotFound.
 class Partition : public std::enable_shared_from_this<Partition> {
 public:
     virtual ~Partition() = default;
 
-    virtual PartitionInfo info() const = 0;
-    // info().client_epoch, without the cost of the rest.
+    virtual ReadableOffsets readable_offsets() const = 0;
+    // Returns Kafka's leader epoch.
     virtual std::int32_t client_epoch() const = 0;
     virtual bool is_led_here() const = 0;
 
@@ -102,9 +102,6 @@ public:
     // Finds the leader epoch in which `offset` was appended.  Reports kNoClientEpoch on failure.
     virtual void leader_epoch_at(Offset offset, EpochCallback done) = 0;
 
-    // Gives up what is before `offset` (at most the high watermark).
-    virtual void delete_records(Offset offset, StatusCallback done) = 0;
-
     // The high watermark, not older than this call: whatever was acknowledged before, by any node,
     // lies below it.  Who is the only one to append knows it at once.
     virtual void end_offset(OffsetCallback done) = 0;
@@ -113,7 +110,51 @@ public:
 
     // Fails with kNotLeader.
     virtual void list_producers(ProducersCallback done) = 0;
+};
+
+// What the main loop knows of a partition: its metadata, and the offsets that its shard has
+// published.  Work that needs more goes to the shard with call().
+class PartitionView {
+public:
+    virtual ~PartitionView() = default;
+
+    virtual PartitionInfo info() const = 0;
+    virtual bool is_led_here() const = 0;
     virtual Assignment assignment() const = 0;
+    // Deletes the records before `offset`, which must not exceed the high watermark.
+    virtual void delete_records(Offset offset, StatusCallback done) = 0;
+    // Returns a reference that keeps the view valid in later iterations of the loop.
+    virtual std::shared_ptr<PartitionView> kept() = 0;
+
+    // Runs `work(Partition&, arguments..., reply)` on the partition's loop.  `work` may be a method
+    // of Partition, and must call `reply` once.  `done` gets the reply on the main loop, when
+    // info() has the offsets that `work` saw.  `work` and `arguments` must own only plain data.
+    template <class Reply, class Work, class... Arguments>
+    void call(Work work, std::function<void(Reply)> done, Arguments... arguments) {
+        const auto result = std::make_shared<std::optional<std::decay_t<Reply>>>();
+        run_on_shard(
+            [=](Partition& partition, const std::function<void()>& finish) {
+                std::invoke(work, partition, arguments..., [result, finish](Reply reply) {
+                    result->emplace(std::forward<Reply>(reply));
+                    finish();
+                });
+            },
+            [result, done = std::move(done)] { done(std::move(**result)); });
+    }
+    // Calls Partition::fetch(), or Partition::fetch_committed() if `is_committed` is set.
+    void read(Offset from, std::uint64_t max_bytes, bool is_committed, FetchCallback done) {
+        const auto work = [=](Partition& partition, FetchCallback reply) {
+            if (!is_committed) return partition.fetch(from, max_bytes, std::move(reply));
+            partition.fetch_committed(partition.weak_from_this(), from, max_bytes,
+                                      std::move(reply));
+        };
+        call(work, std::move(done));
+    }
+
+protected:
+    // Its second argument ends the work.
+    using ShardWork = std::function<void(Partition&, const std::function<void()>&)>;
+    virtual void run_on_shard(ShardWork work, std::function<void()> done) = 0;
 };
 
 // Texts that the cluster keeps for its servers, under the names of notes.h.
@@ -180,7 +221,7 @@ public:
     // kNotFound.
     virtual Result<TopicDescription> describe(std::string_view topic) const = 0;
     // Null: there is no such topic or partition.  Allocates nothing.
-    virtual Partition* find(std::string_view topic, std::int32_t partition) const = 0;
+    virtual PartitionView* find(std::string_view topic, std::int32_t partition) const = 0;
     // Which of all that ever had this name it is.  Zeros: there is none.
     virtual TopicUuid topic_uuid(std::string_view topic) const = 0;
     // Null: there is no such topic.  Valid for this turn of the loop.

@@ -33,6 +33,7 @@ struct ClusterBrokerOptions {
     std::uint64_t compaction_interval_ms = 15'000;
     // Memory for the keys of one compaction; where there are more, the next one goes on.
     std::uint64_t compaction_key_bytes = 128 << 20;
+    std::uint64_t tail_cache_bytes = 2 << 20;  // The limit for the TailCaches of all shards.
     // Kafka: transaction.max.timeout.ms.
     std::uint64_t transaction_max_timeout_ms = 900'000;
     // Kafka: transactional.id.expiration.ms.

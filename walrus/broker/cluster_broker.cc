@@ -7,8 +7,8 @@
 
 #include "walrus/broker/groups/offsets_feed.h"
 #include "walrus/broker/notes.h"
-#include "walrus/broker/remote/remote_reader.h"
 #include "walrus/broker/remote/remote_storage.h"
+#include "walrus/broker/shards/cluster_loop_broker.h"
 #include "walrus/broker/shards/shard_client.h"
 #include "walrus/broker/share/share_groups.h"
 #include "walrus/broker/topics/topic_names.h"
@@ -82,7 +82,6 @@ ClusterBroker::ClusterBroker(ClusterBrokerOptions options, net::Loop& loop, Clus
       trims_(core_),
       records_(core_, offsets_, [this](cluster::TopicId id) { return find_partition(id); }) {
     core_.trims = &trims_;
-    core_.implicit_adds = &implicit_adds_;
     share_groups_ = std::make_unique<ShareGroups>(
         core_, *this, [this](cluster::TopicId id) { return find_partition(id); });
     if (core_.options.remote == nullptr) return;
@@ -92,16 +91,14 @@ ClusterBroker::ClusterBroker(ClusterBrokerOptions options, net::Loop& loop, Clus
     core_.remote_storage = remote_storage_.get();
 }
 
-ClusterBroker::~ClusterBroker() {
-    core_.loop.cancel(retired_timer_);
-}
+ClusterBroker::~ClusterBroker() = default;
 
 void ClusterBroker::start(member::ClusterMember& member) {
     core_.member = core_.cluster_member = &member;
-    for (std::uint32_t number = 1; number <= member.shard_count(); ++number) {
+    shards_.push_back(std::make_unique<ShardClient>(core_, transactions_));
+    for (std::uint32_t number = 1; number <= member.shard_count(); ++number)
         shards_.push_back(std::make_unique<ShardClient>(core_, member.shard_link(number)));
-        core_.shards.push_back(shards_.back().get());
-    }
+    for (const auto& shard : shards_) core_.shards.push_back(shard.get());
     spread_ = core_.self();  // Not all nodes begin with the same.
     member.set_call_handler(
         [this](cluster::NodeId, std::string_view request, std::function<void(std::string)> answer) {
@@ -110,7 +107,6 @@ void ClusterBroker::start(member::ClusterMember& member) {
     for (const auto& [id, topic] : core_.state().data().topics) topic_changed(id);
     state_replaced();
     controller_changed();
-    compactor_.wait();
     time_down_brokers();
     share_groups_->metadata_applied();
     if (remote_storage_ != nullptr) remote_storage_->start();
@@ -121,31 +117,26 @@ void ClusterBroker::close() {
     core_.cluster_member->set_call_handler(
         [](cluster::NodeId, std::string_view, const std::function<void(std::string)>&) {});
     core_.member = core_.cluster_member = nullptr;
-    core_.shards.clear();
     if (remote_storage_ != nullptr) remote_storage_->close();
     share_groups_->sessions().close();
-    compactor_.close();
     transactions_.reset();
-    core_.reads.close();
-    if (core_.remote_reader != nullptr) core_.remote_reader->close();
     proposer_.close();
     records_.close();
     offsets_.close();
     trims_.close();
     for (const auto& shard : shards_) shard->close();
-    for (const auto& [id, partition] : partitions_) partition->close();
-    for (const auto& partition : retired_) partition->close();
 }
 
 std::unique_ptr<LoopBroker> ClusterBroker::attach(const std::vector<net::Loop*>& loops,
                                                   std::uint32_t index) {
-    std::vector<std::shared_ptr<ShardAccess>> shards = {std::make_shared<ShardAccess>(ShardAccess{
-        &core_.loop, &core_, nullptr, [this](cluster::TopicId id) { return find_partition(id); }})};
-    for (const auto& shard : shards_) shards.push_back(shard->access());
-    return make_loop_broker(core_, directory_, std::move(shards), loops, index);
+    return make_loop_broker(core_, directory_, loops, index);
 }
 
-ClusterPartition* ClusterBroker::find_partition(cluster::TopicId id) const {
+ShardBroker& ClusterBroker::main_shard() const {
+    return *shards_.front()->broker();
+}
+
+ClusterPartitionView* ClusterBroker::find_partition(cluster::TopicId id) const {
     const auto* const found = recent_partitions_.find(partitions_, id, id);
     return found == nullptr ? nullptr : found->get();
 }
@@ -156,9 +147,13 @@ void ClusterBroker::topic_changed(cluster::TopicId id) {
     if (core_.member == nullptr) return;
     const cluster::Topic* topic = core_.topic(id);
     const auto found = partitions_.find(id);
-    if (topic != nullptr && found == partitions_.end()) add_partition(*topic);
-    if (topic != nullptr && found != partitions_.end()) found->second->changed();
-    if (topic == nullptr && found != partitions_.end()) remove_partition(id);
+    if (found != partitions_.end()) {
+        found->second->changed();
+        if (topic == nullptr) remove_partition(id);
+        main_shard().topic_changed(id);
+    } else if (topic != nullptr) {
+        add_partition(*topic);
+    }
     if (topic != nullptr) reassignments_.update(*topic);
     records_.topic_changed(id);
     share_groups_->sessions().topic_changed(id);
@@ -168,10 +163,7 @@ void ClusterBroker::add_partition(const cluster::Topic& topic) {
     const auto place = parse_cluster_topic(topic.name);
     if (!place) return;  // Made by something else than a broker.
     const PartitionPlace where{topic.id, std::string(place->topic), place->partition};
-    ShardClient* const shard = core_.other_shard_of(topic.id);
-    std::shared_ptr<ClusterPartition> partition =
-        shard != nullptr ? shard->add_partition(where)
-                         : std::make_shared<ClusterPartition>(core_, where);
+    auto partition = std::make_shared<ClusterPartitionView>(core_, where);
     topics_[std::string(place->topic)].put(static_cast<std::size_t>(place->partition),
                                            partition.get());
     if (place->topic == kOffsetsTopic && place->partition == 0)
@@ -181,26 +173,13 @@ void ClusterBroker::add_partition(const cluster::Topic& topic) {
 }
 
 void ClusterBroker::remove_partition(cluster::TopicId id) {
-    constexpr std::uint64_t kFreeMs = 1'000;
-    auto removed = partitions_.extract(id);
-    ClusterPartition* const partition = removed.mapped().get();
-    retired_.push_back(std::move(removed.mapped()));
+    const std::shared_ptr<ClusterPartitionView> partition = partitions_.extract(id).mapped();
     recent_partitions_.forget(id);
     directory_.remove(partition->place());
     if (const auto topic = topics_.find(partition->place().name); topic != topics_.end()) {
         topic->second.put(static_cast<std::size_t>(partition->place().index), nullptr);
         if (topic->second.by_index.empty()) topics_.erase(topic);
     }
-    partition->changed();
-    if (retired_timer_ == 0)
-        retired_timer_ = core_.loop.after_ms(kFreeMs, [this] { free_retired(); });
-}
-
-// Those that are idle go; the others are looked at again when the next topic is deleted.
-void ClusterBroker::free_retired() {
-    retired_timer_ = 0;
-    records_.free_retired();  // It holds partitions.
-    std::erase_if(retired_, [](const auto& partition) { return partition->is_idle(); });
 }
 
 void ClusterBroker::state_replaced() {
@@ -212,14 +191,11 @@ void ClusterBroker::state_replaced() {
 }
 
 void ClusterBroker::space_is_gone() {
-    // An answer may lead to other topics.
-    const std::map<cluster::TopicId, std::shared_ptr<ClusterPartition>> all = partitions_;
-    for (const auto& [id, partition] : all) partition->space_is_gone();
+    if (core_.member != nullptr) main_shard().space_is_gone();
 }
 
 void ClusterBroker::readable(const cluster::SegmentKey& key) {
-    ClusterPartition* const partition = find_partition(key.topic);
-    if (core_.member != nullptr && partition != nullptr) partition->grown();
+    if (core_.member != nullptr) main_shard().readable(key);
 }
 
 void ClusterBroker::metadata_applied() {
@@ -242,7 +218,7 @@ void ClusterBroker::failed(const Error& error) {
 
 // --- looking ---
 
-void ClusterBroker::Partitions::put(std::size_t index, ClusterPartition* partition) {
+void ClusterBroker::Partitions::put(std::size_t index, ClusterPartitionView* partition) {
     if (by_index.size() <= index) by_index.resize(index + 1);
     by_index[index] = partition;
     if (partition == nullptr) count = std::min(count, index);
@@ -322,7 +298,7 @@ Result<TopicDescription> ClusterBroker::describe(std::string_view name) const {
     return description;
 }
 
-Partition* ClusterBroker::find(std::string_view name, std::int32_t partition) const {
+PartitionView* ClusterBroker::find(std::string_view name, std::int32_t partition) const {
     const auto found = topics_.find(name);
     if (found == topics_.end() || partition < 0) return nullptr;
     const auto index = static_cast<std::size_t>(partition);
@@ -330,20 +306,16 @@ Partition* ClusterBroker::find(std::string_view name, std::int32_t partition) co
 }
 
 std::vector<BrokerCounters> ClusterBroker::shard_counters() const {
-    std::vector<BrokerCounters> all(shards_.size() + 1);
-    add_counters(core_.counters, all[0]);
-    all[0].partitions = counters().partitions;
-    for (std::size_t i = 1; i < all.size(); ++i) {
-        add_counters(shards_[i - 1]->counters(), all[i]);
-        all[i].partitions = shards_[i - 1]->counters().partitions;
-        all[0].partitions -= std::min(all[0].partitions, all[i].partitions);
+    std::vector<BrokerCounters> all(shards_.size());
+    for (std::size_t i = 0; i < all.size(); ++i) {
+        add_counters(shards_[i]->counters(), all[i]);
+        all[i].partitions = shards_[i]->counters().partitions;
     }
     return all;
 }
 
 BrokerCounters ClusterBroker::counters() const {
     BrokerCounters counters;
-    add_counters(core_.counters, counters);
     for (const auto& shard : shards_) add_counters(shard->counters(), counters);
     if (core_.member != nullptr) counters.cold_fetches = core_.cluster_member->cold_reads();
     for (const auto& [name, partitions] : topics_) {

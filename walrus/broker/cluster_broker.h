@@ -24,21 +24,21 @@
 #include "walrus/base/lookup_cache.h"
 #include "walrus/broker/broker_options.h"
 #include "walrus/broker/cluster_notebook.h"
-#include "walrus/broker/compaction/compactor.h"
 #include "walrus/broker/core.h"
 #include "walrus/broker/groups/offsets.h"
-#include "walrus/broker/partition/partition.h"
 #include "walrus/broker/partition/partition_trim.h"
+#include "walrus/broker/partition/partition_view.h"
 #include "walrus/broker/proposer.h"
 #include "walrus/broker/shards/partition_directory.h"
 #include "walrus/broker/text/records.h"
 #include "walrus/broker/topics/reassignments.h"
 #include "walrus/broker/topics/topic_uuids.h"
-#include "walrus/broker/transactions/implicit_adds.h"
 #include "walrus/broker/transactions/transaction_coordinator.h"
 #include "walrus/cluster/metadata/placement.h"
 
 namespace walrus::broker {
+
+class ShardBroker;
 
 // Returns the topic defaults and limits of `options`.  kInvalidArgument: a default is invalid.
 Result<ClusterConfigs> configs_of(const ClusterBrokerOptions& options);
@@ -69,7 +69,7 @@ public:
     ClusterDescription cluster() const override;
     std::vector<std::string> topic_names() const override;
     Result<TopicDescription> describe(std::string_view topic) const override;
-    Partition* find(std::string_view topic, std::int32_t partition) const override;
+    PartitionView* find(std::string_view topic, std::int32_t partition) const override;
     TopicUuid topic_uuid(std::string_view topic) const override;
     const std::string* topic_name(const TopicUuid& uuid) const override;
     void create_topic(TopicSpec spec, bool validate_only, StatusCallback done) override;
@@ -115,10 +115,10 @@ private:
     void failed(const Error& error) override;
 
     struct Partitions {
-        std::vector<ClusterPartition*> by_index;  // Null: there is none.
-        std::size_t count = 0;                    // As clients see them: up to the first gap.
+        std::vector<ClusterPartitionView*> by_index;  // Null: there is none.
+        std::size_t count = 0;                        // As clients see them: up to the first gap.
 
-        void put(std::size_t index, ClusterPartition* partition);
+        void put(std::size_t index, ClusterPartitionView* partition);
     };
     bool went_lately(cluster::NodeId node) const;
     // Updates down_since_ms_, now and periodically.
@@ -127,11 +127,11 @@ private:
     std::string cluster_id() const;
     TopicUuids uuids() const;  // Of a topic's partition 0.
 
+    ShardBroker& main_shard() const;
     // Returns null if there is no such partition.
-    ClusterPartition* find_partition(cluster::TopicId id) const;
+    ClusterPartitionView* find_partition(cluster::TopicId id) const;
     void add_partition(const cluster::Topic& topic);
     void remove_partition(cluster::TopicId id);
-    void free_retired();
 
     // --- changes of topics (topics.cc) ---
     struct Change;
@@ -147,21 +147,17 @@ private:
     void adopt_partition(const std::shared_ptr<Change>& change, cluster::TopicId id);
 
     Core core_;
-    std::vector<std::unique_ptr<ShardClient>> shards_;
     Proposer proposer_;
     TransactionCoordinator transactions_{core_};
     ClusterOffsets offsets_;
-    ImplicitAdds implicit_adds_{core_, &transactions_};
     TrimQueue trims_;
-    Compactor compactor_{core_};
     ReassignmentMonitor reassignments_{core_};
     ClusterNotebook notebook_{core_, proposer_};
-    std::map<cluster::TopicId, std::shared_ptr<ClusterPartition>> partitions_;
-    LookupCache<cluster::TopicId, std::shared_ptr<ClusterPartition>> recent_partitions_;
+    std::vector<std::unique_ptr<ShardClient>> shards_;  // The first is the main shard.
+    std::map<cluster::TopicId, std::shared_ptr<ClusterPartitionView>> partitions_;
+    LookupCache<cluster::TopicId, std::shared_ptr<ClusterPartitionView>> recent_partitions_;
     PartitionDirectory directory_;
-    std::map<std::string, Partitions, std::less<>> topics_;   // Also such as do not exist yet.
-    std::vector<std::shared_ptr<ClusterPartition>> retired_;  // Somebody may still be answered.
-    net::TimerId retired_timer_ = 0;
+    std::map<std::string, Partitions, std::less<>> topics_;  // Also such as do not exist yet.
     ClusterRecords records_;
     std::unique_ptr<RemoteStorage> remote_storage_;
     std::unique_ptr<ShareGroups> share_groups_;

@@ -89,7 +89,7 @@ TEST_F(ClusterBrokerTest, WhatIsDeletedIsFreed) {
     for (const cluster::NodeId id : {1, 2, 3})
         for (const std::int32_t index : {0, 1}) {
             ASSERT_TRUE(world_.run_until([&] { return world_[id].find("t", index) != nullptr; }));
-            partitions.push_back(world_[id].find("t", index)->weak_from_this());
+            partitions.push_back(world_.partition(id, "t", index)->weak_from_this());
         }
     ASSERT_TRUE(world_.drop(2, "t"));
     EXPECT_TRUE(world_.run_until([&] {
@@ -232,10 +232,12 @@ TEST_F(ClusterBrokerTest, ADamagedBatchIsRefused) {
     std::string batch = records::one_record_batch(as_bytes("x"), 0);
     batch.back() ^= 1;
     AppendResult result;
-    world_[world_.leader("t")].find("t", 0)->append(
-        as_bytes(batch), Acks::kAll,
-        {[](void* where, const AppendResult& given) { *static_cast<AppendResult*>(where) = given; },
-         &result});
+    world_.partition(world_.leader("t"), "t", 0)
+        ->append(as_bytes(batch), Acks::kAll,
+                 {[](void* where, const AppendResult& given) {
+                      *static_cast<AppendResult*>(where) = given;
+                  },
+                  &result});
     world_.loop().run();
     EXPECT_EQ(result.status.error().code, Errc::kCorruption);
 }
@@ -254,8 +256,9 @@ TEST_F(ClusterBrokerTest, AReplacedLeaderDoesNotTellAConsumerThatItIsPastTheEnd)
     world_.produce(leader, "t", {"b"});
     world_.produce(leader, "t", {"c"});
     std::optional<FetchedBatches> answer;
-    world_[old].find("t", 0)->fetch(Offset{3}, 1000,
-                                    [&](FetchedBatches fetched) { answer = std::move(fetched); });
+    world_.partition(old, "t", 0)->fetch(Offset{3}, 1000, [&](FetchedBatches fetched) {
+        answer = std::move(fetched);
+    });
     world_.run_for(2'000);
     // Who cannot ask the others does not know the end.
     if (answer) {
@@ -272,11 +275,11 @@ TEST_F(ClusterBrokerTest, AWatchEndsWhenThereIsMoreOrNobodyLeadsHere) {
     make();
     const cluster::NodeId leader = world_.leader("t");
     int told = 0;
-    world_[leader].find("t", 0)->watch(Offset{0}, [&] { ++told; });
+    world_.partition(leader, "t", 0)->watch(Offset{0}, [&] { ++told; });
     EXPECT_EQ(told, 0);
     world_.produce(leader, "t", {"a"});
     ASSERT_TRUE(world_.run_until([&] { return told == 1; }));
-    world_[leader].find("t", 0)->watch(Offset{1}, [&] { ++told; });
+    world_.partition(leader, "t", 0)->watch(Offset{1}, [&] { ++told; });
     ASSERT_TRUE(world_.drop(leader, "t"));
     EXPECT_EQ(told, 2);
 }

@@ -35,22 +35,33 @@ inline constexpr std::uint64_t kClientsAskMs = 330'000;
 std::int64_t latest_ms(std::string_view batch);
 cluster::ProducerStamp stamp_of(std::string_view batch);
 
+inline Error broker_closed() {
+    return {Errc::kClosed, "this broker is starting or shutting down"};
+}
+inline Error not_leader(std::string_view topic) {
+    return {Errc::kNotLeader,
+            "topic " + std::string(topic) + ": this broker is not the partition's leader"};
+}
+inline Error no_topic(std::string_view topic) {
+    return {Errc::kNotFound, "topic " + std::string(topic) + ": the topic does not exist"};
+}
+
 struct Core {
     const ClusterBrokerOptions options;
     net::Loop& loop;
     const ClusterConfigs configs;
     member::PartitionHost* member = nullptr;  // Null: not started yet, or closed.
-    // These two are set only on the main loop.  The first is then the same object as `member`.
+    // These three are set only on the main loop.  The first is then the same object as `member`.
     member::ClusterMember* cluster_member = nullptr;
-    std::vector<ShardClient*> shards = {};  // From shard 1 on.
-    TrimQueue* trims = nullptr;             // Of this broker.
+    std::vector<ShardClient*> shards = {};  // The first is the main shard.
+    TrimQueue* trims = nullptr;
     ImplicitAdds* implicit_adds = nullptr;
     RemoteStorage* remote_storage = nullptr;  // Only on the main loop, with an object store.
     // Appends that partitions hold back or pass on to their leaders, and PUTs.
     WaitingRoom::Total waiting_bytes = std::make_shared<std::atomic<std::uint64_t>>();
     WaitingRoom room{options.max_waiting_bytes, waiting_bytes, loop};
     LocalReads reads = {};
-    TailCache tails = {};
+    TailCache tails = TailCache(options.tail_cache_bytes);
     std::shared_ptr<ReadLeases> read_leases = {};      // Null until a follower read needs it.
     std::shared_ptr<RemoteReader> remote_reader = {};  // Null until a read needs it.
     ShardCounters counters = {};
@@ -99,10 +110,9 @@ struct Core {
         if (partition == 0) return state().find_topic(name);
         return state().find_topic(cluster_topic_name(name, partition));
     }
-    // Returns null unless this is the main loop and another shard owns the partition.
-    ShardClient* other_shard_of(cluster::TopicId id) const {
-        const std::uint32_t number = shards.empty() ? 0 : cluster_member->shard_of(id);
-        return number == 0 ? nullptr : shards[number - 1];
+    // Only the main loop may call it, and only while there is a member.
+    ShardClient& shard_of(cluster::TopicId id) const {
+        return *shards[cluster_member->shard_of(id)];
     }
     cluster::NodeId self() const { return member->self().node; }
     std::uint64_t max_batch_bytes(const cluster::Topic* found) const {
@@ -121,23 +131,27 @@ struct Core {
         return topic.last().state == cluster::SegmentState::kOpen &&
                topic.last().leader == member->self();
     }
+    // Checks that this broker leads a partition of the topic `name`.  `partition` is null if it has
+    // been deleted.  Fails with kClosed, kNotFound or kNotLeader.
+    Status leadership(const cluster::Topic* partition, std::string_view name) const {
+        if (member == nullptr) return broker_closed();
+        if (partition == nullptr) return no_topic(name);
+        return leads(*partition) ? Status() : not_leader(name);
+    }
+    // Fails with kNoSpace if an append would wait until this broker's disk has space again.  It
+    // need not wait if the other replicas are enough for the ack quorum.
+    Status space(const cluster::Topic* partition) const {
+        if (partition == nullptr || !member->out_of_space(*partition) || !leads(*partition) ||
+            partition->last().replicas.size() > partition->last().ack_quorum)
+            return {};
+        return Error{Errc::kNoSpace, "the disk of the partition's leader is full"};
+    }
 };
 
 inline cluster::CommitNote note_of(const CommittedOffset& committed) {
     return {.leader_epoch = static_cast<std::uint32_t>(committed.leader_epoch),
             .commit_time_ms = committed.commit_time_ms,
             .metadata = committed.metadata};
-}
-
-inline Error broker_closed() {
-    return {Errc::kClosed, "this broker is starting or shutting down"};
-}
-inline Error not_leader(std::string_view topic) {
-    return {Errc::kNotLeader,
-            "topic " + std::string(topic) + ": this broker is not the partition's leader"};
-}
-inline Error no_topic(std::string_view topic) {
-    return {Errc::kNotFound, "topic " + std::string(topic) + ": the topic does not exist"};
 }
 
 }  // namespace walrus::broker

@@ -195,6 +195,20 @@ struct FollowerRead {
     std::uint64_t since_ms = 0;
 };
 
+struct ReadableOffsets {
+    Offset log_start = {};
+    Offset high_watermark = {};
+    std::optional<Offset> stable = {};  // Only a leader that has loaded its producers knows it.
+    std::uint64_t open_bytes = 0;       // The size of this broker's replica of the open segment.
+};
+
+// Consecutive pages of one TailCache.  The positions count the bytes of all pages that it has had.
+struct CachedPages {
+    const void* cache = nullptr;
+    std::uint64_t begin = 0;
+    std::uint64_t end = 0;
+};
+
 // A run of whole batches, placed (base offset and leader epoch are right), ready to be sent.
 struct FetchedBatches {
     Status status = {};  // kOutOfRange, kNotFound, kNotLeader, kCorruption, kIo.
@@ -208,11 +222,11 @@ struct FetchedBatches {
     std::optional<Offset> last_stable_offset = {};
     // Of fetch_committed(): what a reader has to leave out of these batches.
     std::vector<records::AbortedRange> aborted = {};
-    bool is_compacted = false;  // Markers are gone, too.
-    bool has_gaps = false;      // Some batch covers offsets for which it has no record.
-    // The memory that `owner` keeps alive, or 0 if that is unknown.  If it exceeds `size_bytes`,
-    // other reads can have the same owner.
-    std::uint64_t owner_bytes = 0;
+    bool is_compacted = false;           // Markers are gone, too.
+    bool has_gaps = false;               // Some batch covers offsets for which it has no record.
+    std::int64_t last_timestamp_ms = 0;  // The maximum timestamp of the last batch, if it is known.
+    bool is_copy = false;                // `owner` keeps exactly `size_bytes` alive.
+    CachedPages pages = {};  // If it names a cache, `owner` keeps at most these pages alive.
 };
 using FetchCallback = std::function<void(FetchedBatches)>;
 using StatusCallback = std::function<void(Status)>;

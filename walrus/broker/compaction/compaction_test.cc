@@ -168,7 +168,7 @@ TEST_F(CompactionTest, WhatWasDeletedDoesNotComeBack) {
     set("cleanup.policy", "compact,delete");
     append("t", {"a=1", "b=1", "c=1"});
     compact();
-    led("t").delete_records(Offset{2}, [](const Status&) {});
+    view("t").delete_records(Offset{2}, [](const Status&) {});
     append("t", {"d=1"});
     compact();
     EXPECT_EQ(topic().log_start_offset(), Offset{2});

@@ -9,7 +9,7 @@
 
 namespace walrus::broker {
 
-Assignment ClusterPartition::assignment() const {
+Assignment ClusterPartitionView::assignment() const {
     const cluster::Topic* const found = topic();
     if (found == nullptr) return {};
     const auto ids = [](const auto& nodes) {

@@ -99,13 +99,12 @@ void OffsetsFeed::send() {
     }
     cluster::Batch batch{.records = static_cast<std::uint32_t>(builder.record_count())};
     batch.data = Payload(std::move(builder).finish());
-    partition->append_checked(std::move(batch),
-                              [self = shared_from_this(), end](const AppendResult& result) {
-                                  if (result.outcome != AppendOutcome::kAppended)
-                                      return self->wait();
-                                  self->unsent_.erase(self->unsent_.begin(), end);
-                                  self->core_.later([self] { self->send(); });
-                              });
+    partition->append(std::move(batch),
+                      [self = shared_from_this(), end](const AppendResult& result) {
+                          if (result.outcome != AppendOutcome::kAppended) return self->wait();
+                          self->unsent_.erase(self->unsent_.begin(), end);
+                          self->core_.later([self] { self->send(); });
+                      });
 }
 
 }  // namespace walrus::broker

@@ -8,14 +8,15 @@
 
 #include <map>
 
-#include "walrus/broker/partition/partition.h"
+#include "walrus/broker/partition/partition_view.h"
 
 namespace walrus::broker {
 
 // On the loop.  Keeps itself alive until the topic or the broker is gone.
 class OffsetsFeed : public std::enable_shared_from_this<OffsetsFeed> {
 public:
-    OffsetsFeed(Core& core, const OffsetStore& offsets, std::weak_ptr<ClusterPartition> partition)
+    OffsetsFeed(Core& core, const OffsetStore& offsets,
+                std::weak_ptr<ClusterPartitionView> partition)
         : core_(core), offsets_(offsets), partition_(std::move(partition)) {}
 
     void wait();
@@ -39,7 +40,7 @@ private:
 
     Core& core_;
     const OffsetStore& offsets_;
-    const std::weak_ptr<ClusterPartition> partition_;
+    const std::weak_ptr<ClusterPartitionView> partition_;
     std::string group_;  // The group that the round has reached, or "" between rounds.
     bool is_forgetting_ = false;
     std::map<std::string, Known> known_;

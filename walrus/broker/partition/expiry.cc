@@ -64,10 +64,10 @@ void Expiry::look_at_topic() {
     if (keep_ms < 0) return later(&Expiry::look_at_topic);
     times_.expired_before_ms = times_.now_ms - keep_ms;
     for (const PartitionInfo& info : topic->partitions) {
-        Partition* const partition = broker_.find(name, info.index);
+        PartitionView* const partition = broker_.find(name, info.index);
         if (partition != nullptr && partition->is_led_here() &&
             info.log_start_offset < info.high_watermark)
-            partitions_.push_back({partition->shared_from_this(), info.log_start_offset});
+            partitions_.push_back({partition->kept(), info.log_start_offset});
     }
     look_at_partition();
 }
@@ -76,14 +76,13 @@ void Expiry::look_at_partition() {
     if (partitions_.empty()) return later(&Expiry::look_at_topic);
     const Cut checked = std::move(partitions_.back());
     partitions_.pop_back();
-    checked.partition->find_expired(
-        times_, [self = std::weak_ptr(self_), checked](const Result<Offset>& end) {
-            const auto alive = self.lock();
-            if (alive == nullptr) return;
-            if (end && *end > checked.log_start)
-                (*alive)->cuts_.push_back({checked.partition, *end});
-            (*alive)->later(&Expiry::look_at_partition);
-        });
+    OffsetCallback on_end = [self = std::weak_ptr(self_), checked](const Result<Offset>& end) {
+        const auto alive = self.lock();
+        if (alive == nullptr) return;
+        if (end && *end > checked.log_start) (*alive)->cuts_.push_back({checked.partition, *end});
+        (*alive)->later(&Expiry::look_at_partition);
+    };
+    checked.partition->call(&Partition::find_expired, std::move(on_end), times_);
 }
 
 void Expiry::cut_all() {

@@ -32,7 +32,7 @@ public:
 
 private:
     struct Cut {
-        std::shared_ptr<Partition> partition = {};
+        std::shared_ptr<PartitionView> partition = {};
         Offset log_start;
     };
 

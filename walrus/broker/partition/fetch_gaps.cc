@@ -40,7 +40,9 @@ Status drop_empty_batches(FetchedBatches& batches, Offset from, std::uint64_t ma
         *kept += as_text(batch->bytes());
     }
     kept->shrink_to_fit();
-    batches.size_bytes = batches.owner_bytes = kept->size();
+    batches.size_bytes = kept->size();
+    batches.is_copy = true;
+    batches.pages = {};
     batches.pieces = {as_bytes(*kept)};
     batches.owner = std::move(kept);
     return {};

@@ -107,11 +107,12 @@ TEST_P(OnlyCopyTest, ADiskThatFailsEndsTheAnswersAndLosesNoneOfThem) {
 
 TEST_P(OnlyCopyTest, WhoWaitsIsWokenOnceForAllOfATurn) {
     std::vector<Offset> ends;
-    Partition& partition = *world_[1].find("t", 0);
-    partition.watch(Offset{1}, [&] { ends.push_back(partition.info().high_watermark); });
+    Partition& partition = *world_.partition(1, "t");
+    partition.watch(Offset{1},
+                    [&] { ends.push_back(partition.readable_offsets().high_watermark); });
     const std::string batch = records::one_record_batch({}, 0);
     for (int i = 0; i < 2; ++i) partition.append(as_bytes(batch), Acks::kAll, {});
-    EXPECT_EQ(partition.info().high_watermark, Offset{3});
+    EXPECT_EQ(partition.readable_offsets().high_watermark, Offset{3});
     world_.run_for(1);
     EXPECT_EQ(ends, std::vector{Offset{3}});
 }

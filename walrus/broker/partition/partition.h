@@ -20,8 +20,7 @@
 #include "walrus/broker/partition/partition_reader.h"
 #include "walrus/broker/partition/partition_transactions.h"
 #include "walrus/broker/partition/partition_watches.h"
-#include "walrus/broker/partition/segment_summary.h"
-#include "walrus/broker/shards/shared_offsets.h"
+#include "walrus/broker/partition/shared_offsets.h"
 
 namespace walrus::broker {
 
@@ -31,12 +30,13 @@ struct PartitionPlace {
     std::int32_t index = 0;
 };
 
-// On the loop.  `core` outlives it.
-class ClusterPartition : public Partition {
+// It is used on the loop of its shard.  `core` must outlive it.
+class ClusterPartition final : public Partition {
 public:
-    ClusterPartition(Core& core, PartitionPlace place);
+    // The partition keeps `published` up to date, unless that is null.
+    ClusterPartition(Core& core, PartitionPlace place, std::shared_ptr<SharedOffsets> published);
 
-    PartitionInfo info() const override;
+    ReadableOffsets readable_offsets() const override;
     std::int32_t client_epoch() const override;
     bool is_led_here() const override { return led_; }
     void append_kept(Bytes batch, const KeepBytes& keep, AppendOptions options,
@@ -63,9 +63,7 @@ public:
     void leader_epoch_at(Offset offset, EpochCallback done) override {
         reader_.leader_epoch_at(offset, std::move(done));
     }
-    void delete_records(Offset offset, StatusCallback done) override;
     void end_offset(OffsetCallback done) override { reader_.end_offset(std::move(done)); }
-    Assignment assignment() const override;
 
     bool prepare_fetch(Offset from, std::uint64_t max_bytes) override {
         return from >= local_start_ || reader_.prepare_remote_fetch(from, max_bytes);
@@ -85,23 +83,15 @@ public:
     void stable_offset(OffsetCallback done) override { reader_.stable_offset(std::move(done)); }
     void list_producers(ProducersCallback done) override { done(transactions_.producers()); }
     // Appends the marker that the metadata asks for, once this node has it up to `decided`.
-    virtual void end_transaction(cluster::ProducerId producer, cluster::Index decided,
-                                 AppendDone done) {
+    void end_transaction(cluster::ProducerId producer, cluster::Index decided, AppendDone done) {
         transactions_.end_transaction(producer, decided, std::move(done));
     }
 
-    // kNoSpace: a batch would wait until this node's disk has space again.
-    Status space() const;
-    // info() with the segments.
-    PartitionInfo describe() const;
     // Appends a batch that was checked, by whoever sent it.
-    virtual void append_checked(cluster::Batch batch, AppendDone done) {
+    void append_checked(cluster::Batch batch, AppendDone done) {
         appender_.append_checked(std::move(batch), std::move(done));
     }
 
-    ReadableOffsets readable_offsets() const;
-    // Keeps `shared` up to date from now on, for a RemotePartition on the main loop.
-    void publish_to(std::shared_ptr<SharedOffsets> shared) { published_ = std::move(shared); }
     void publish_offsets() const {
         if (published_ != nullptr) published_->store(readable_offsets());
     }
@@ -125,36 +115,29 @@ public:
         return std::static_pointer_cast<ClusterPartition>(shared_from_this());
     }
 
-protected:
-    // Returns null if the partition was deleted or the broker is closed.
-    const cluster::Topic* topic() const { return core_.topic(place_.topic); }
-    PartitionWatches& watches() { return watches_; }
-    // From now on, these offsets replace those of this loop's replicas.
-    void follow_offsets(std::shared_ptr<const SharedOffsets> shared) {
-        reported_ = std::move(shared);
-    }
-
 private:
     friend class PartitionAppender;
     friend class PartitionReader;
     friend class PartitionTransactions;
     friend class PartitionWatches;
 
+    // Returns null if the partition was deleted or the broker is closed.
+    const cluster::Topic* topic() const { return core_.topic(place_.topic); }
     // kClosed, kNotFound, kNotLeader; `found` is topic().
-    Status usable(const cluster::Topic* found) const;
+    Status usable(const cluster::Topic* found) const {
+        return core_.leadership(found, place_.name);
+    }
     Status usable() const { return usable(topic()); }
-    Status space(const cluster::Topic& found) const;
     Offset high_watermark(const cluster::Topic& topic) const;
     // Null: this node does not lead, or not yet.
     const records::TransactionLedger* ledger() const;
+    PartitionWatches& watches() { return watches_; }
     PartitionReader& reader() { return reader_; }
     PartitionTransactions& transactions() { return transactions_; }
 
     Core& core_;
     const PartitionPlace place_;
-    mutable std::optional<SegmentSummary> segments_;  // Kept until the metadata changes.
-    std::shared_ptr<const SharedOffsets> reported_;
-    std::shared_ptr<SharedOffsets> published_;
+    const std::shared_ptr<SharedOffsets> published_;
     bool led_ = false;    // When last looked at.
     Offset local_start_;  // The base of the first segment, at the same time.
     PartitionAppender appender_{core_, *this};

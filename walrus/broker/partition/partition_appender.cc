@@ -204,7 +204,7 @@ void PartitionAppender::submit(const cluster::Topic& found, Append&& append) {
     if (interrupts_transaction(core_, found.id, append.batch.producer, append.batch.records))
         return answer(append, {.outcome = AppendOutcome::kNotInTransaction});
     if (found.config.append_time) give_time(append);
-    Status has_space = partition_.space(found);
+    Status has_space = core_.space(&found);
     // A decided transaction has to end, so its marker may use the reserve above the replica limit.
     if (has_space && !append.batch.producer.is_marker())
         has_space = core_.member->check_replica_capacity(found);
@@ -438,7 +438,7 @@ void PartitionAppender::forward(cluster::NodeId leader, Append&& append) {
 }
 
 void PartitionAppender::space_is_gone() {
-    if (partition_.space()) return;
+    if (core_.space(partition_.topic())) return;
     for (const std::uint64_t ticket : in_flight_by_number()) {
         const Append* const known = in_flight_.find(ticket);
         if (known == nullptr || known->sent_to != cluster::kNobody) continue;

@@ -1,35 +1,12 @@
-// Giving up the beginning of a ClusterPartition.
 #include "walrus/broker/partition/partition_trim.h"
-
-#include <fmt/format.h>
 
 #include <algorithm>
 #include <iterator>
 #include <utility>
 
 #include "walrus/broker/outcomes.h"
-#include "walrus/broker/partition/partition.h"
 
 namespace walrus::broker {
-
-// Readers see it at once; segments that are all below go when the controller looks next.
-void ClusterPartition::delete_records(Offset offset, StatusCallback done) {
-    if (Status status = usable(); !status) return done(std::move(status));
-    if (core_.configs.is_compacted(topic()->config) &&
-        !core_.configs.allows_deletion(topic()->config))
-        return done(
-            Error{Errc::kUnsupported, fmt::format("cannot delete records of partition {}-{}: its "
-                                                  "cleanup.policy does not include 'delete'",
-                                                  place_.name, place_.index)});
-    const Offset end = high_watermark(*topic());
-    if (offset > end)
-        return done(Error{Errc::kOutOfRange,
-                          fmt::format("cannot delete records of partition {}-{} before offset {}: "
-                                      "the high watermark is {}",
-                                      place_.name, place_.index, offset.value, end.value)});
-    if (offset <= topic()->log_start_offset()) return done({});
-    core_.trims->add(place_.topic, offset, std::move(done));
-}
 
 void TrimQueue::add(cluster::TopicId topic, Offset log_start, StatusCallback done) {
     if (core_.member == nullptr) return done(broker_closed());

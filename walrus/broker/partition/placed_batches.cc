@@ -65,10 +65,11 @@ Status place_batches(const std::vector<StoredBatch>& batches, std::shared_ptr<co
         const auto view = records::RecordBatchView::parse_only(last.data);
         if (!view) return view.error();
         to.end = last.offset + static_cast<std::uint64_t>(view->offset_count());
+        to.last_timestamp_ms = view->max_timestamp();
     }
     // A log reads into buffers that are far larger than a small record.
     if (!is_all_copied) placed->owner = std::move(owner);
-    to.owner_bytes = is_all_copied ? total : 0;
+    to.is_copy = is_all_copied;
     to.owner = std::move(placed);
     return {};
 }

@@ -21,8 +21,8 @@ protected:
     }
     // Returns the high watermark that broker 3 reports, or nothing if it does not serve the fetch.
     std::optional<Offset> read(std::uint64_t since_ms = 0) {
-        Partition* const partition = world_[3].find("t", 0);
-        if (partition == nullptr) return std::nullopt;
+        if (world_[3].find("t", 0) == nullptr) return std::nullopt;
+        Partition* const partition = world_.partition(3, "t");
         std::optional<FetchedBatches> fetched;
         partition->fetch_as_follower(partition->weak_from_this(), Offset{0}, 1 << 20,
                                      {.since_ms = since_ms},

@@ -77,20 +77,47 @@ TEST_F(TailCacheTest, AReplyOutlastsItsPageAndWhoHasLeftCostsNothingMore) {
     FetchedBatches fetched;
     ASSERT_TRUE(cache_.read(tail_, {Offset{0}, Offset{1}}, 1, fetched));
     const std::string before = served(fetched);
-    const std::uint64_t count = 2 * TailCache::kPages * TailCache::kPageBytes / 4000;
+    const std::uint64_t count = 2 * TailCache::kMinPages * TailCache::kPageBytes / 4000;
     for (std::uint64_t offset = 1; offset <= count; ++offset) add(offset, 4000);
     EXPECT_EQ(served(fetched), before);
     EXPECT_EQ(read(count), std::nullopt);
 }
 
 TEST_F(TailCacheTest, OneReadServesAConsumerThatIsSeveralPagesBehind) {
-    const std::uint64_t count = 2 * TailCache::kPages * TailCache::kPageBytes / 4000;
+    const std::uint64_t count = 2 * TailCache::kMinPages * TailCache::kPageBytes / 4000;
     for (std::uint64_t offset = 0; offset < count; ++offset) {
         cache_.follow(tail_);
         add(offset, 4000);
     }
     EXPECT_EQ(read(count / 4), std::nullopt);
     EXPECT_EQ(read(count * 4 / 5), count);
+}
+
+TEST_F(TailCacheTest, GrowsToItsLimitForALaggingConsumerAndShrinksWhenThatCatchesUp) {
+    constexpr std::uint64_t kLimitBytes = 8 << 20;
+    constexpr std::uint64_t kBatchBytes = 64 << 10;
+    TailCache cache(kLimitBytes);
+    const std::string batch = sized_batch(1, kBatchBytes - 100);
+    std::uint64_t end = 0;
+    // Returns whether the last read of a consumer that stays `lag_bytes` behind was served.
+    const auto consume = [&](std::uint64_t lag_bytes) {
+        bool is_served = false;
+        for (int i = 0; i < 600; ++i) {
+            cache.follow(tail_);
+            cache.add(tail_, {Offset{end++}, 3, as_bytes(batch)}, 1);
+            const Offset from{end - std::min(end, lag_bytes / kBatchBytes)};
+            FetchedBatches fetched;
+            is_served = cache.read(tail_, {from, Offset{end}}, 1, fetched).has_value();
+        }
+        return is_served;
+    };
+    EXPECT_TRUE(consume(kBatchBytes));
+    EXPECT_EQ(cache.size_bytes(), 2U << 20);
+    EXPECT_TRUE(consume(6 << 20));
+    EXPECT_FALSE(consume(9 << 20));
+    EXPECT_EQ(cache.size_bytes(), kLimitBytes);
+    EXPECT_TRUE(consume(kBatchBytes));
+    EXPECT_EQ(cache.size_bytes(), 2U << 20);
 }
 
 TEST_F(TailCacheTest, ServesWhatTheLogWouldToPartitionsThatTakeTurns) {

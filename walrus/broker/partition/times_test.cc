@@ -30,10 +30,11 @@ protected:
         const std::string batch = std::move(builder).finish();
         AppendResult result{.outcome = AppendOutcome::kFailed};
         world_.leader(topic);
-        world_[1].find(topic, 0)->append(
-            as_bytes(batch), Acks::kAll,
-            {[](void* to, const AppendResult& told) { *static_cast<AppendResult*>(to) = told; },
-             &result});
+        world_.partition(1, topic, 0)
+            ->append(
+                as_bytes(batch), Acks::kAll,
+                {[](void* to, const AppendResult& told) { *static_cast<AppendResult*>(to) = told; },
+                 &result});
         ASSERT_TRUE(world_.run_until([&] { return result.outcome == AppendOutcome::kAppended; }));
         if (topic == "t") times_.insert(times_.end(), times.begin(), times.end());
     }

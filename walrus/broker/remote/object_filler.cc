@@ -67,12 +67,7 @@ void ObjectFiller::read() {
             if (const auto self = weak.lock()) self->on_read(std::move(batches));
         });
     };
-    if (is_stable_)
-        task_->partition->fetch_committed(weak_from_this(), position_, kUploadReadBytes,
-                                          std::move(on_fetched));
-    else
-        task_->partition->fetch_for(weak_from_this(), position_, kUploadReadBytes,
-                                    std::move(on_fetched));
+    task_->partition->read(position_, kUploadReadBytes, is_stable_, std::move(on_fetched));
 }
 
 void ObjectFiller::on_read(FetchedBatches batches) {

@@ -5,7 +5,7 @@
 #include <memory>
 #include <optional>
 
-#include "walrus/broker/partition/partition.h"
+#include "walrus/broker/partition/partition_view.h"
 #include "walrus/broker/remote/object_format.h"
 #include "walrus/broker/remote/tiering_plan.h"
 #include "walrus/cluster/member/jobs.h"
@@ -13,7 +13,7 @@
 namespace walrus::broker {
 
 struct UploadTask {
-    std::shared_ptr<ClusterPartition> partition;
+    std::shared_ptr<ClusterPartitionView> partition;
     std::string name;  // As the metadata names the partition.
     UploadRange range;
     cluster::RemoteAppend append;  // The filler adds the extents.

@@ -43,10 +43,10 @@ Cuts cut_own_partitions(const Core& core, const std::vector<cluster::SegmentKey>
 }  // namespace
 
 void cut_partitions(Core& core, const CutCall& call, std::function<void(Cuts)> done) {
-    std::map<std::uint32_t, std::vector<cluster::SegmentKey>> by_shard = {{0, {}}};
+    if (core.member == nullptr || call.partitions.empty()) return done({});
+    std::map<std::uint32_t, std::vector<cluster::SegmentKey>> by_shard;
     for (const cluster::SegmentKey& asked : call.partitions)
-        by_shard[core.shards.empty() ? 0 : core.cluster_member->shard_of(asked.topic)].push_back(
-            asked);
+        by_shard[core.cluster_member->shard_of(asked.topic)].push_back(asked);
     const std::function<void(Cuts)> collect =
         [left = std::make_shared<std::size_t>(by_shard.size()), all = std::make_shared<Cuts>(),
          done = std::move(done)](Cuts cuts) {
@@ -54,11 +54,7 @@ void cut_partitions(Core& core, const CutCall& call, std::function<void(Cuts)> d
             if (--*left == 0) done(std::move(*all));
         };
     for (auto& [shard, asked] : by_shard) {
-        if (shard == 0) {
-            collect(cut_own_partitions(core, asked));
-            continue;
-        }
-        core.shards[shard - 1]->request(
+        core.shards[shard]->request(
             collect, [partitions = std::move(asked)](ShardBroker& broker, const auto& reply) {
                 reply(cut_own_partitions(broker.core(), partitions));
             });

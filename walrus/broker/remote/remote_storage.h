@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "walrus/broker/partition/partition_view.h"
 #include "walrus/broker/remote/checkpoint_writer.h"
 #include "walrus/broker/remote/cleaner.h"
 #include "walrus/broker/remote/remote_status.h"

@@ -96,7 +96,7 @@ TEST_F(Restore, AGroupFindsTheRecordsThatItHadNotReadAtTheCut) {
     const std::string earlier = old_.status().last_checkpoint;
     const Texts results = old_.fill("out", 3, 2);
     ASSERT_TRUE(world.commit(world.controller(), "streams", "t", 5));
-    old_.led("t").delete_records(Offset{5}, [](const Status&) {});
+    old_.view("t").delete_records(Offset{5}, [](const Status&) {});
     world.run_for(1'000);
     bucket_.set_down(false);
     ASSERT_TRUE(world.run_until([&] { return old_.status().last_checkpoint != earlier; }));
@@ -145,7 +145,7 @@ TEST_F(Restore, TheOldClusterCanNoLongerChangeTheBucket) {
     old_.fill("t", 35);
     old_.world_.run_for(10'000);
     EXPECT_EQ(bucket_.objects, before);
-    EXPECT_EQ(old_.led("t").info().local_start_offset, Offset{0});
+    EXPECT_EQ(old_.view("t").info().local_start_offset, Offset{0});
     EXPECT_EQ(next->committed("t"), written);
 
     ASSERT_TRUE(next->world_.drop(1, "t"));
@@ -161,7 +161,7 @@ TEST_F(Restore, TheOldClusterKeepsTheRecordsThatItAcknowledgesAfterTheRestore) {
     const auto next = restore();
     old_.fill("t", 60, 35);
     old_.world_.run_for(10'000);
-    EXPECT_LE(old_.led("t").info().local_start_offset, Offset{35});
+    EXPECT_LE(old_.view("t").info().local_start_offset, Offset{35});
 }
 
 TEST_F(Restore, ATopicKeepsTheCleanupPolicyThatItHadFromTheBrokersDefaults) {

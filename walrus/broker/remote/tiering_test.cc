@@ -8,7 +8,7 @@ class Tiering : public ::testing::Test {
 protected:
     using Texts = RemoteCluster::Texts;
 
-    Offset start() { return cluster_.led("t").info().log_start_offset; }
+    Offset start() { return cluster_.view("t").info().log_start_offset; }
 
     TestBucket bucket_;
     RemoteCluster cluster_{bucket_.options(0)};
@@ -20,7 +20,7 @@ TEST_F(Tiering, OldRecordsLeaveTheDisksAndStayReadableAfterAFailover) {
     const Texts written = cluster_.fill("t", 95);
     ASSERT_TRUE(cluster_.await_offload("t", 80));
     EXPECT_LE(cluster_.topic("t").segments.size(), 2U);
-    EXPECT_EQ(cluster_.led("t").info().tiered_end, Offset{90});
+    EXPECT_EQ(cluster_.view("t").info().tiered_end, Offset{90});
     EXPECT_EQ(cluster_.committed("t"), written);
     cluster_.restart(world_.leader("t"));
     EXPECT_EQ(cluster_.committed("t"), written);
@@ -37,7 +37,7 @@ TEST_F(Tiering, AnAbortedTransactionStaysHiddenAndAnOpenOneStaysLocal) {
     cluster_.write(open, "t", expected.emplace_back("late"));
     for (const std::string& text : cluster_.fill("t", 40, 30)) expected.push_back(text);
     world_.run_for(5'000);
-    EXPECT_EQ(cluster_.led("t").info().local_start_offset, Offset{30});
+    EXPECT_EQ(cluster_.view("t").info().local_start_offset, Offset{30});
     ASSERT_EQ(cluster_.end(open, true), ErrorCode::kNone);
     ASSERT_TRUE(cluster_.await_offload("t", 60));
     EXPECT_EQ(cluster_.committed("t"), expected);
@@ -51,7 +51,7 @@ TEST_F(Tiering, AnOutageCostsOnlyOldReads) {
     for (const std::string& text : cluster_.fill("t", 40, 35)) written.push_back(text);
     cluster_.restart(world_.leader("t"));
     world_.run_for(10'000);
-    EXPECT_EQ(cluster_.led("t").info().local_start_offset, Offset{20});
+    EXPECT_EQ(cluster_.view("t").info().local_start_offset, Offset{20});
     EXPECT_EQ(cluster_.committed("t", Offset{20}), Texts(written.begin() + 20, written.end()));
     EXPECT_EQ(world_.fetch(world_.leader("t"), "t", Offset{0}).status.error().code, Errc::kIo);
     const RemoteStatus status = world_[world_.leader("t")].remote_storage()->status();
@@ -181,7 +181,7 @@ TEST_F(Tiering, ABucketOfAnotherClusterIsLeftAlone) {
     other.fill("t", 35);
     other.world_.run_for(20'000);
     EXPECT_EQ(bucket_.objects, before);
-    EXPECT_EQ(other.led("t").info().local_start_offset, Offset{0});
+    EXPECT_EQ(other.view("t").info().local_start_offset, Offset{0});
     EXPECT_NE(other.status().checkpoint_progress.find("belongs to another cluster"),
               std::string::npos);
 }

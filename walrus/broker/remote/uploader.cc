@@ -40,7 +40,7 @@ void Uploader::tick(std::optional<BucketClaim> claim) {
 
 std::optional<LedPartition> Uploader::view_of(cluster::TopicId id) const {
     const cluster::Topic* const topic = core_.topic(id);
-    const ClusterPartition* const partition = find_(id);
+    const ClusterPartitionView* const partition = find_(id);
     if (topic == nullptr || partition == nullptr || !core_.leads(*topic)) return std::nullopt;
     const ReadableOffsets offsets = partition->readable_offsets();
     if (!offsets.stable) return std::nullopt;
@@ -191,7 +191,7 @@ std::optional<UploadTask> Uploader::next_task() {
         }
         uploading_.insert(id);
         const cluster::Topic& topic = partition->topic;
-        return UploadTask{find_(id)->kept(),
+        return UploadTask{find_(id)->shared_from_this(),
                           topic.name,
                           *range,
                           {id, topic.last().number, topic.compacted.companion}};

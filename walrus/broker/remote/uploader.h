@@ -9,6 +9,7 @@
 #include <memory>
 #include <set>
 
+#include "walrus/broker/partition/partition_view.h"
 #include "walrus/broker/remote/bucket.h"
 #include "walrus/broker/remote/object_filler.h"
 #include "walrus/broker/remote/remote_context.h"

@@ -5,6 +5,7 @@
 
 #include "walrus/base/assert.h"
 #include "walrus/broker/notes.h"
+#include "walrus/broker/shards/shard_client.h"
 
 namespace walrus::broker {
 namespace {
@@ -12,24 +13,21 @@ namespace {
 class ClusterLoopBroker final : public LoopBroker {
 public:
     ClusterLoopBroker(Core& main, PartitionDirectory& directory,
-                      std::vector<std::shared_ptr<ShardAccess>> shards,
                       const std::vector<net::Loop*>& loops, std::uint32_t index)
         : directory_(directory),
-          shards_(std::move(shards)),
+          shards_(main.shards),
           own_room_(main.options.max_waiting_bytes, main.waiting_bytes, *loops[index]),
           room_(index == 0 ? main.room : own_room_) {
-        for (const auto& shard : shards_) {
-            const auto loop = std::ranges::find(loops, shard->loop);
+        for (const ShardClient* const shard : shards_) {
+            const auto loop = std::ranges::find(loops, &shard->loop());
             WALRUS_ASSERT(loop != loops.end());
             loop_of_shard_.push_back(static_cast<std::uint32_t>(loop - loops.begin()));
-            if (loop_of_shard_.back() == index && shard != shards_.front())
-                own_shards_.push_back(shard.get());
+            if (loop_of_shard_.back() == index) own_shards_.push_back(shard);
         }
     }
 
     void catch_up() override {
-        for (const ShardAccess* const shard : own_shards_)
-            if (shard->core != nullptr) shard->metadata->receive();
+        for (const ShardClient* const shard : own_shards_) shard->catch_up();
     }
 
     std::optional<PartitionRoute> route(std::string_view topic, std::int32_t partition) override {
@@ -59,8 +57,8 @@ public:
     WaitingRoom& room() override { return room_; }
 
     Partition* find(const PartitionRoute& route) override {
-        const ShardAccess& shard = *shards_[route.shard];
-        return shard.core == nullptr ? nullptr : shard.find(route.id);
+        const ShardBroker* const shard = shards_[route.shard]->broker();
+        return shard == nullptr ? nullptr : shard->find(route.id);
     }
 
     std::string transactional_id(const PartitionRoute& route, std::int64_t producer) override {
@@ -80,8 +78,8 @@ private:
         std::map<std::string, std::shared_ptr<const PartitionDirectory::Entries>, std::less<>>;
 
     const member::PartitionHost* host_of(const PartitionRoute& route) const {
-        const Core* const core = shards_[route.shard]->core;
-        return core == nullptr ? nullptr : core->member;
+        const ShardBroker* const shard = shards_[route.shard]->broker();
+        return shard == nullptr ? nullptr : shard->core().member;
     }
 
     void drop_stale_cache() {
@@ -93,9 +91,9 @@ private:
     }
 
     PartitionDirectory& directory_;
-    const std::vector<std::shared_ptr<ShardAccess>> shards_;
+    const std::vector<ShardClient*> shards_;
     std::vector<std::uint32_t> loop_of_shard_;
-    std::vector<const ShardAccess*> own_shards_;  // They exclude the main shard.
+    std::vector<const ShardClient*> own_shards_;
     WaitingRoom own_room_;
     WaitingRoom& room_;
 
@@ -108,10 +106,9 @@ private:
 }  // namespace
 
 std::unique_ptr<LoopBroker> make_loop_broker(Core& main, PartitionDirectory& directory,
-                                             std::vector<std::shared_ptr<ShardAccess>> shards,
                                              const std::vector<net::Loop*>& loops,
                                              std::uint32_t index) {
-    return std::make_unique<ClusterLoopBroker>(main, directory, std::move(shards), loops, index);
+    return std::make_unique<ClusterLoopBroker>(main, directory, loops, index);
 }
 
 }  // namespace walrus::broker

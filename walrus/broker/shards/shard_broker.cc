@@ -5,41 +5,18 @@
 #include "walrus/broker/remote/remote_reader.h"
 
 namespace walrus::broker {
-namespace {
 
-ClusterBrokerOptions shard_options(const Core& main) {
-    ClusterBrokerOptions options = main.options;
-    options.compaction_key_bytes /= main.cluster_member->shard_count();
-    options.remote_cache_bytes /= main.cluster_member->shard_count();
-    return options;
-}
-
-}  // namespace
-
-ShardBroker::ShardBroker(const Core& main, const member::ShardLink& link,
-                         std::shared_ptr<ShardAccess> access)
-    : core_{.options = shard_options(main),
-            .loop = link.loop,
-            .configs = main.configs,
-            .member = &link.host,
-            .waiting_bytes = main.waiting_bytes},
-      access_(std::move(access)),
-      missing_(std::make_shared<ClusterPartition>(core_, PartitionPlace{.name = "(deleted)"})) {
+ShardBroker::ShardBroker(Core& core, TransactionCoordinator* coordinator)
+    : core_(core),
+      implicit_adds_(core, coordinator),
+      missing_(
+          std::make_shared<ClusterPartition>(core, PartitionPlace{.name = "(deleted)"}, nullptr)) {
     core_.implicit_adds = &implicit_adds_;
-    *access_ = {&link.loop, &core_, &link.to_shard, [this](cluster::TopicId id) {
-                    const auto found = partitions_.find(id);
-                    return found == partitions_.end() ? nullptr : found->second.partition.get();
-                }};
     compactor_.wait();
 }
 
-ShardBroker::~ShardBroker() {
-    close();
-    access_->core = nullptr;
-}
-
 void ShardBroker::close() {
-    if (std::exchange(core_.member, nullptr) == nullptr) return;
+    core_.member = nullptr;
     compactor_.close();
     core_.reads.close();
     if (core_.remote_reader != nullptr) core_.remote_reader->close();
@@ -57,17 +34,24 @@ std::vector<cluster::TopicId> ShardBroker::partition_ids() const {
     return ids;
 }
 
-ClusterPartition& ShardBroker::partition(cluster::TopicId id) {
+ClusterPartition* ShardBroker::find(cluster::TopicId id) const {
     const auto found = partitions_.find(id);
-    return found == partitions_.end() ? *missing_ : *found->second.partition;
+    return found == partitions_.end() ? nullptr : found->second.partition.get();
 }
 
-void ShardBroker::add_partition(PartitionPlace place, std::shared_ptr<SharedOffsets> offsets) {
+ClusterPartition& ShardBroker::partition(cluster::TopicId id) const {
+    ClusterPartition* const found = find(id);
+    return found == nullptr ? *missing_ : *found;
+}
+
+ClusterPartition& ShardBroker::add_partition(PartitionPlace place,
+                                             std::shared_ptr<SharedOffsets> published) {
     const cluster::TopicId id = place.topic;
-    partitions_.emplace(id, Entry{std::make_shared<ClusterPartition>(core_, std::move(place))});
+    partitions_.emplace(id, Entry{std::make_shared<ClusterPartition>(core_, std::move(place),
+                                                                     std::move(published))});
     core_.counters.partitions = partitions_.size();
-    partition(id).publish_to(std::move(offsets));
     publish_until_stable(id);
+    return partition(id);
 }
 
 void ShardBroker::topic_changed(cluster::TopicId id) {
@@ -100,6 +84,7 @@ void ShardBroker::readable(const cluster::SegmentKey& key) {
 
 void ShardBroker::publish_until_stable(cluster::TopicId id) {
     constexpr std::uint64_t kRecheckMs = 100;
+    if (core_.cluster_member != nullptr) return;  // The main shard publishes nothing.
     Entry& entry = partitions_.at(id);
     entry.partition->publish_offsets();
     if (entry.partition->readable_offsets().stable || !entry.partition->is_led_here() ||

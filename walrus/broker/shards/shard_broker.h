@@ -1,4 +1,4 @@
-// ShardBroker: the partitions of a shard other than the main one, and their compaction.
+// ShardBroker: the partitions of one shard, and their compaction.
 #pragma once
 
 #include <memory>
@@ -6,28 +6,26 @@
 #include <vector>
 
 #include "walrus/broker/compaction/compactor.h"
-#include "walrus/broker/shards/cluster_loop_broker.h"
+#include "walrus/broker/partition/partition.h"
 #include "walrus/broker/transactions/implicit_adds.h"
 
 namespace walrus::broker {
 
-// It is created, used and destroyed on the shard's loop.
-class ShardBroker final : public member::MemberWatcher {
+// It is created, used and destroyed on the shard's loop.  The main shard shares the Core of the
+// ClusterBroker, which passes the member's notifications on to it.
+class ShardBroker : public member::MemberWatcher {
 public:
-    // Takes its settings from `main`, and fills in `access`.  The main loop must wait meanwhile.
-    ShardBroker(const Core& main, const member::ShardLink& link,
-                std::shared_ptr<ShardAccess> access);
-    ~ShardBroker() override;
-    ShardBroker(const ShardBroker&) = delete;
-    ShardBroker& operator=(const ShardBroker&) = delete;
-    ShardBroker(ShardBroker&&) = delete;
-    ShardBroker& operator=(ShardBroker&&) = delete;
+    // `core` must outlive the shard.  Only the main shard has a `coordinator`.
+    ShardBroker(Core& core, TransactionCoordinator* coordinator);
 
-    void add_partition(PartitionPlace place, std::shared_ptr<SharedOffsets> offsets);
+    // The partition keeps `published` up to date, unless that is null.
+    ClusterPartition& add_partition(PartitionPlace place, std::shared_ptr<SharedOffsets> published);
+    // Returns null if the partition has been deleted.
+    ClusterPartition* find(cluster::TopicId id) const;
     // Returns the partition, or a stand-in that fails every call if it has been deleted.
-    ClusterPartition& partition(cluster::TopicId id);
-    Core& core() { return core_; }
-    // Fails all pending appends.
+    ClusterPartition& partition(cluster::TopicId id) const;
+    Core& core() const { return core_; }
+    // Fails all pending and later calls.
     void close();
 
     // --- MemberWatcher ---
@@ -35,8 +33,8 @@ public:
     void state_replaced() override;
     void readable(const cluster::SegmentKey& key) override;
     void space_is_gone() override;
-    void controller_changed() override {}            // Only the main loop has coordinators.
-    void failed(const Error& /*error*/) override {}  // The main loop hears of it instead.
+    void controller_changed() override {}            // Only the ClusterBroker has coordinators.
+    void failed(const Error& /*error*/) override {}  // The ClusterBroker hears of it instead.
 
 private:
     struct Entry {
@@ -48,10 +46,9 @@ private:
     void publish_until_stable(cluster::TopicId id);
     std::vector<cluster::TopicId> partition_ids() const;
 
-    Core core_;
-    ImplicitAdds implicit_adds_{core_, nullptr};
+    Core& core_;
+    ImplicitAdds implicit_adds_;
     Compactor compactor_{core_};
-    const std::shared_ptr<ShardAccess> access_;
     std::unordered_map<cluster::TopicId, Entry> partitions_;
     std::vector<std::shared_ptr<ClusterPartition>> deleted_;  // Callbacks may still need them.
     bool is_freeing_ = false;

@@ -1,30 +1,65 @@
 #include "walrus/broker/shards/shard_client.h"
 
-#include "walrus/broker/shards/remote_partition.h"
-
 namespace walrus::broker {
+namespace {
 
-ShardClient::ShardClient(Core& core, member::ShardLink link)
-    : core_(core), link_(std::move(link)), callbacks_(link_.to_main) {
-    link_.run_and_wait([&] {
-        auto broker = std::make_unique<ShardBroker>(core_, link_, access_);
-        broker_ = broker.get();
-        counters_ = &broker->core().counters;
-        link_.set_watcher(std::move(broker));
+ClusterBrokerOptions shard_options(const Core& main) {
+    ClusterBrokerOptions options = main.options;
+    for (std::uint64_t* const bytes :
+         {&options.compaction_key_bytes, &options.remote_cache_bytes, &options.tail_cache_bytes})
+        *bytes /= main.cluster_member->shard_count();
+    return options;
+}
+
+// A ShardBroker with a Core of its own.  `slot` points to it for as long as it exists.
+class SeparateShard final : private Core, public ShardBroker {
+public:
+    SeparateShard(const Core& main, const member::ShardLink& link, ShardBroker*& slot)
+        : Core{.options = shard_options(main),
+               .loop = link.loop,
+               .configs = main.configs,
+               .member = &link.host,
+               .waiting_bytes = main.waiting_bytes},
+          ShardBroker(*this, nullptr),
+          slot_(slot) {
+        slot_ = this;
+    }
+    ~SeparateShard() override {
+        if (member != nullptr) close();
+        slot_ = nullptr;
+    }
+
+private:
+    ShardBroker*& slot_;
+};
+
+}  // namespace
+
+ShardClient::ShardClient(Core& core, TransactionCoordinator& coordinator)
+    : loop_(core.loop),
+      main_shard_(std::make_unique<ShardBroker>(core, &coordinator)),
+      broker_(main_shard_.get()),
+      counters_(&core.counters) {}
+
+ShardClient::ShardClient(const Core& core, member::ShardLink link)
+    : loop_(link.loop), link_(std::move(link)), callbacks_(std::in_place, link_->to_main) {
+    link_->run_and_wait([&] {
+        link_->set_watcher(std::make_unique<SeparateShard>(core, *link_, broker_));
+        counters_ = &broker_->core().counters;
     });
 }
 
 void ShardClient::close() {
-    link_.run_and_wait([this] { broker_->close(); });
+    if (!link_) return broker_->close();
+    link_->run_and_wait([this] { broker_->close(); });
     final_counters_ = *std::exchange(counters_, &final_counters_);
 }
 
-std::shared_ptr<ClusterPartition> ShardClient::add_partition(const PartitionPlace& place) {
+std::shared_ptr<const SharedOffsets> ShardClient::add_partition(const PartitionPlace& place) {
     const auto offsets = std::make_shared<SharedOffsets>();
-    link_.to_shard.send(
-        [&broker = *broker_, place, offsets] { broker.add_partition(place, offsets); });
-    link_.to_shard.flush(false);  // Another loop may send a request for it immediately.
-    return std::make_shared<RemotePartition>(core_, place, *this, offsets);
+    link_->to_shard.send([this, place, offsets] { broker_->add_partition(place, offsets); });
+    link_->to_shard.flush(false);  // Another loop may send a request for it immediately.
+    return offsets;
 }
 
 }  // namespace walrus::broker

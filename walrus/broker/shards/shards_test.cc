@@ -30,9 +30,9 @@ protected:
         const auto collect = [](void* list, const AppendResult& result) {
             static_cast<std::vector<AppendOutcome>*>(list)->push_back(result.outcome);
         };
-        world_[1].find("t", 0)->append_kept(as_bytes(records::one_record_batch(as_bytes(value), 0)),
-                                            [](Bytes) { return nullptr; }, {},
-                                            {collect, &outcomes});
+        world_.partition(1, "t", 0)->append_kept(
+            as_bytes(records::one_record_batch(as_bytes(value), 0)), [](Bytes) { return nullptr; },
+            {}, {collect, &outcomes});
     }
     void run_both_loops(int steps) {
         for (int step = 0; step < steps; ++step) {
@@ -100,6 +100,36 @@ TEST_F(ShardsTest, ALoopThatCatchesUpKnowsWhatTheMainLoopHasToldItsClients) {
     EXPECT_EQ(other->route("t", 0), std::nullopt);
     other->catch_up();
     EXPECT_EQ(other->find(*route), nullptr);
+}
+
+TEST_F(ShardsTest, ACallRunsOnThePartitionsLoopAndItsOffsetsArriveBeforeItsReply) {
+    world_.make(1);
+    restart(1, on_other_loop_);
+    run_both_loops(200);
+    ASSERT_TRUE(world_.create(1, {.name = "t"}));
+    std::vector<AppendOutcome> outcomes;
+    send(outcomes, "a");
+    run_both_loops(20);
+    ASSERT_EQ(outcomes, std::vector{AppendOutcome::kAppended});
+    const std::shared_ptr<PartitionView> view = world_[1].find("t", 0)->kept();
+    std::vector<Result<Offset>> ends;
+    const OffsetCallback on_end = [&](const Result<Offset>& end) {
+        EXPECT_EQ(view->info().high_watermark, end.value_or(Offset()));
+        ends.push_back(end);
+    };
+    view->call(&Partition::end_offset, on_end);
+    world_.run_for(100);
+    EXPECT_TRUE(ends.empty());
+    run_both_loops(5);
+    ASSERT_TRUE(world_.drop(1, "t"));
+    view->call(&Partition::end_offset, on_end);
+    run_both_loops(5);
+    world_[1].close();
+    view->call(&Partition::end_offset, on_end);
+    ASSERT_EQ(ends.size(), 3U);
+    EXPECT_EQ(*ends[0], Offset{1});
+    EXPECT_EQ(ends[1].error().code, Errc::kNotFound);
+    EXPECT_EQ(ends[2].error().code, Errc::kClosed);
 }
 
 TEST_F(ShardsTest, OtherBrokersTakeOverFromABrokerWithAStalledShard) {

@@ -7,7 +7,7 @@
 
 #include "walrus/broker/call_codec.h"
 #include "walrus/broker/outcomes.h"
-#include "walrus/broker/partition/partition.h"
+#include "walrus/broker/partition/partition_view.h"
 #include "walrus/broker/share/batch_run.h"
 #include "walrus/records/batch_copy.h"
 #include "walrus/records/record_batch_builder.h"
@@ -97,13 +97,13 @@ private:
         if (source == nullptr) return done_(no_topic(job_.source->place().name));
         const Offset from = job_.records.front().from;
         if (from < source->log_start_offset()) return append({}, source->log_start_offset());
-        job_.source->fetch(from, kDeadLetterBatchBytes,
-                           [self = shared_from_this(), from](const FetchedBatches& fetched) {
-                               if (!self->is_open()) return;
-                               const auto run = fetched.status ? BatchRun::of(from, false, fetched)
-                                                               : fetched.status.error();
-                               run ? self->append(**run, fetched.end) : self->done_(run.error());
-                           });
+        job_.source->read(from, kDeadLetterBatchBytes, false,
+                          [self = shared_from_this(), from](const FetchedBatches& fetched) {
+                              if (!self->is_open()) return;
+                              const auto run = fetched.status ? BatchRun::of(from, false, fetched)
+                                                              : fetched.status.error();
+                              run ? self->append(**run, fetched.end) : self->done_(run.error());
+                          });
     }
 
     void add_letter(records::RecordBatchBuilder& builder, const records::Record* original,
@@ -174,10 +174,10 @@ private:
                                       : result.status.error());
         };
         const cluster::NodeId leader = core_.leader_of(**topic);
-        ClusterPartition* const local = context_.find_partition((*topic)->id);
+        ClusterPartitionView* const local = context_.find_partition((*topic)->id);
         if (leader == cluster::kNobody || local == nullptr)
             return done_(Error{Errc::kNotLeader, "its partition has no leader"});
-        if (leader == core_.self()) return local->append_checked(*std::move(batch), on_result);
+        if (leader == core_.self()) return local->append(*std::move(batch), on_result);
         core_.member->call(
             leader, encode_call(AppendCall{(*topic)->id, *std::move(batch)}),
             core_.options.call_timeout_ms,

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "walrus/broker/partition/partition_view.h"
 #include "walrus/broker/share/delivery_window.h"
 #include "walrus/broker/share/share_context.h"
 
@@ -14,7 +15,7 @@ namespace walrus::broker {
 struct DeadLetterJob {
     std::string group;
     ShareConfig config;
-    std::shared_ptr<ClusterPartition> source;
+    std::shared_ptr<ClusterPartitionView> source;
     std::vector<DeadRecords> records;  // They are in ascending order, and there is at least one.
 };
 

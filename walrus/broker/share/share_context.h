@@ -9,12 +9,12 @@
 #include <string_view>
 
 #include "walrus/broker/core.h"
+#include "walrus/broker/partition/partition_view.h"
 #include "walrus/broker/share/share_config.h"
 #include "walrus/net/seldom.h"
 
 namespace walrus::broker {
 
-class ClusterPartition;
 class ShareStateWriter;
 struct BatchRun;
 
@@ -32,7 +32,7 @@ struct ShareContext {
     Core& core;
     Broker& broker;
     // Returns null if there is no such partition.
-    const std::function<ClusterPartition*(cluster::TopicId)> find_partition;
+    const FindPartition find_partition;
     ShareStateWriter* writer = nullptr;
     ShareCounters counters = {};
     std::uint64_t last_request = 0;  // Requests are numbered in the order of their arrival.

@@ -7,7 +7,7 @@
 
 #include "walrus/base/text.h"
 #include "walrus/broker/call_codec.h"
-#include "walrus/broker/partition/partition.h"
+#include "walrus/broker/partition/partition_view.h"
 #include "walrus/broker/share/state_writer.h"
 #include "walrus/cluster/metadata/share_state.h"
 
@@ -199,7 +199,7 @@ std::vector<cluster::TopicId> ShareCoordinator::partitions_of(const std::string&
 std::vector<std::string> ShareCoordinator::topics_of(const std::string& group) const {
     std::set<std::string> topics;
     for (const cluster::TopicId id : partitions_of(group))
-        if (const ClusterPartition* const partition = context_.find_partition(id))
+        if (const ClusterPartitionView* const partition = context_.find_partition(id))
             topics.insert(partition->place().name);
     return {topics.begin(), topics.end()};
 }
@@ -221,7 +221,7 @@ void ShareCoordinator::describe_offsets(const std::string& group,
                           });
     };
     for (const cluster::TopicId id : partitions_of(group)) {
-        const ClusterPartition* const partition = context_.find_partition(id);
+        const ClusterPartitionView* const partition = context_.find_partition(id);
         const cluster::Topic* const topic = core.topic(id);
         auto state = cluster::decode_share_state(
             core.state().note(cluster::share_state_note(group, id)).text);
@@ -229,7 +229,7 @@ void ShareCoordinator::describe_offsets(const std::string& group,
         query->entries[id] = {{{partition->place().name, partition->place().index},
                                client_offset(state->start),
                                -1,
-                               partition->client_epoch()},
+                               static_cast<std::int32_t>(topic->last().leader_epoch)},
                               *std::move(state),
                               topic->log_start_offset()};
         const cluster::NodeId leader = core.leader_of(*topic);
@@ -283,7 +283,7 @@ void ShareCoordinator::delete_offsets(const std::string& group,
     const std::set<std::string> names(topics.begin(), topics.end());
     std::vector<cluster::Note> notes;
     for (const cluster::TopicId id : partitions_of(group)) {
-        const ClusterPartition* const partition = context_.find_partition(id);
+        const ClusterPartitionView* const partition = context_.find_partition(id);
         if (partition != nullptr && names.contains(partition->place().name))
             add_state_deletion(notes, group, id);
     }

@@ -16,8 +16,7 @@ constexpr std::uint64_t kLongestDrainMs = 6'000;
 
 }  // namespace
 
-ShareGroups::ShareGroups(Core& core, Broker& broker,
-                         std::function<ClusterPartition*(cluster::TopicId)> find_partition)
+ShareGroups::ShareGroups(Core& core, Broker& broker, FindPartition find_partition)
     : context_{core, broker, std::move(find_partition), &writer_},
       writer_(core),
       sessions_(context_),
@@ -93,7 +92,7 @@ void ShareGroups::visit(cluster::TopicId id, const std::string& group,
         garbage.push_back({cluster::share_use_note(id, group)});
         return;
     }
-    const ClusterPartition* const partition = context_.find_partition(id);
+    const ClusterPartitionView* const partition = context_.find_partition(id);
     if (partition == nullptr || !core.leads(*topic)) return;
     const auto state = cluster::decode_share_state(note.text);
     if (!state) return;

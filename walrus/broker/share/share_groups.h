@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "walrus/broker/partition/partition_view.h"
 #include "walrus/broker/share/share_context.h"
 #include "walrus/broker/share/share_coordinator.h"
 #include "walrus/broker/share/share_sessions.h"
@@ -24,8 +25,7 @@ using ShareProgressByTopic = std::map<std::pair<std::string, std::string>, Share
 // Used on the main loop.  `core` and `broker` must outlive it.
 class ShareGroups {
 public:
-    ShareGroups(Core& core, Broker& broker,
-                std::function<ClusterPartition*(cluster::TopicId)> find_partition);
+    ShareGroups(Core& core, Broker& broker, FindPartition find_partition);
     ~ShareGroups() { sessions_.close(); }
 
     // Returns true from cluster version 6 on.

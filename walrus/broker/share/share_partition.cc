@@ -23,13 +23,13 @@ constexpr std::uint64_t kDeadLettersPerBatch = 500;
 }  // namespace
 
 SharePartition::SharePartition(ShareContext& context, std::string group,
-                               std::shared_ptr<ClusterPartition> partition)
+                               std::shared_ptr<ClusterPartitionView> partition)
     : context_(context),
       group_(std::move(group)),
       partition_(std::move(partition)),
       state_note_(cluster::share_state_note(group_, place().topic)),
       config_note_(group_configs_note(group_)),
-      leader_epoch_(partition_->client_epoch()),
+      leader_epoch_(partition_->info().client_epoch),
       used_ms_(context.core.loop.now_ms()),
       is_draining_(has_drain_request()),
       note_version_(context.core.state().note(state_note_).version) {}
@@ -74,13 +74,14 @@ void SharePartition::start() {
                         group_, place().name, place().index));
     if (config_.starts_at_earliest || !stored.empty() || is_added_partition())
         return on_start(Result<Offset>(context_.core.topic(place().topic)->log_start_offset()));
-    if (!config_.start_age_ms) return partition_->end_offset(on_start);
+    if (!config_.start_age_ms)
+        return partition_->call(&Partition::end_offset, OffsetCallback(on_start));
     const std::uint64_t now_ms = context_.core.loop.wall_ms();
-    partition_->offset_at(
-        static_cast<std::int64_t>(now_ms - std::min(now_ms, *config_.start_age_ms)),
-        [on_start](const Result<TimedOffset>& found) {
-            on_start(found ? Result<Offset>(found->offset) : found.error());
-        });
+    const TimeCallback on_found = [on_start](const Result<TimedOffset>& found) {
+        on_start(found ? Result<Offset>(found->offset) : found.error());
+    };
+    partition_->call(&Partition::offset_at, on_found,
+                     static_cast<std::int64_t>(now_ms - std::min(now_ms, *config_.start_age_ms)));
 }
 
 // A later leader has applied the change of leadership, so no two leaders use the same index.
@@ -102,7 +103,7 @@ bool SharePartition::check() {
         return claim_ != 0 && stored && stored->claim == claim_;
     };
     if (topic == nullptr || !context_.core.leads(*topic) ||
-        partition_->client_epoch() != leader_epoch_ ||
+        std::cmp_not_equal(topic->last().leader_epoch, leader_epoch_) ||
         (note.version != note_version_ && !has_own_claim())) {
         close();
         return false;
@@ -117,7 +118,7 @@ void SharePartition::close() {
     if (std::exchange(is_closed_, true)) return;
     const auto self = shared_from_this();
     context_.core.loop.cancel(lock_timer_);
-    partition_->unwatch(reads_.watch);
+    reads_.watch = nullptr;
     window_ = DeliveryWindow();
     is_writing_ = false;
     // The callbacks run later, because this call may come from the middle of a fetch.
@@ -276,8 +277,8 @@ void SharePartition::confirm_leadership() {
     const std::uint64_t newest = std::ranges::max(*batch, {}, &Preparation::request).request;
     if (newest <= reads_.confirmed_request || mutant_on(Mutant::kShareLeaderUnconfirmed))
         return read(batch);
-    partition_->end_offset([self = shared_from_this(), batch,
-                            last = context_.last_request](const Result<Offset>& end) {
+    OffsetCallback on_end = [self = shared_from_this(), batch,
+                             last = context_.last_request](const Result<Offset>& end) {
         if (!self->check()) return self->end_preparations(batch, ErrorCode::kNone, nullptr);
         if (!end) {
             self->pause(kShareRetryMs);
@@ -285,7 +286,8 @@ void SharePartition::confirm_leadership() {
         }
         self->reads_.confirmed_request = last;
         self->read(batch);
-    });
+    };
+    partition_->call(&Partition::end_offset, std::move(on_end));
 }
 
 void SharePartition::read(const Preparations& preparations) {
@@ -318,10 +320,7 @@ void SharePartition::read(const Preparations& preparations) {
     };
     const std::uint64_t max_bytes = std::min(
         kShareReadBytes, std::ranges::max(*preparations, {}, &Preparation::max_bytes).max_bytes);
-    if (is_committed)
-        partition_->fetch_committed(partition_, *from, max_bytes, std::move(on_read));
-    else
-        partition_->fetch_for(partition_, *from, max_bytes, std::move(on_read));
+    partition_->read(*from, max_bytes, is_committed, std::move(on_read));
 }
 
 void SharePartition::end_preparations(const Preparations& preparations, ErrorCode error,
@@ -376,7 +375,7 @@ void SharePartition::wait(std::weak_ptr<Waiter> waiter) {
         reads_.prune_at = 2 * reads_.waiters.size() + 8;
     }
     reads_.waiters.push_back(std::move(waiter));
-    if (reads_.watch == 0) wake_soon();
+    if (reads_.watch == nullptr) wake_soon();
 }
 
 void SharePartition::wake_soon() {
@@ -387,12 +386,13 @@ void SharePartition::wake_soon() {
 // The watch comes first, so that no record can arrive unnoticed after the look at the backlog.
 void SharePartition::wake() {
     reads_.is_wake_posted = false;
-    if (reads_.watch == 0 && !reads_.waiters.empty())
-        reads_.watch = partition_->watch_changes(partition_->readable_offsets().high_watermark,
-                                                 while_open([this] {
-                                                     reads_.watch = 0;
-                                                     wake_soon();
-                                                 }));
+    if (reads_.watch == nullptr && !reads_.waiters.empty()) {
+        reads_.watch = std::make_shared<std::function<void()>>(while_open([this] {
+            reads_.watch = nullptr;
+            wake_soon();
+        }));
+        partition_->await_change(partition_->readable_offsets().high_watermark, reads_.watch);
+    }
     std::uint64_t promised = 0;
     for (std::size_t left = reads_.waiters.size();
          left > 0 && !reads_.waiters.empty() && promised < backlog(); --left) {

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "walrus/broker/partition/partition.h"
+#include "walrus/broker/partition/partition_view.h"
 #include "walrus/broker/share/batch_run.h"
 #include "walrus/broker/share/delivery_window.h"
 #include "walrus/broker/share/share_context.h"
@@ -34,7 +34,7 @@ public:
     using Waiter = std::function<std::uint64_t(const SharePartition&)>;
 
     SharePartition(ShareContext& context, std::string group,
-                   std::shared_ptr<ClusterPartition> partition);
+                   std::shared_ptr<ClusterPartitionView> partition);
 
     void start();
     // Follows the metadata.  Returns false if the partition is closed, or closes now.
@@ -99,7 +99,7 @@ private:
 
     ShareContext& context_;
     const std::string group_;
-    const std::shared_ptr<ClusterPartition> partition_;
+    const std::shared_ptr<ClusterPartitionView> partition_;
     const std::string state_note_;
     const std::string config_note_;
     const std::int32_t leader_epoch_;
@@ -131,7 +131,7 @@ private:
         Offset paused_until_end = {};
         std::deque<std::weak_ptr<Waiter>> waiters;
         std::size_t prune_at = 0;  // At this number of waiters, the expired ones are removed.
-        WatchId watch = 0;
+        std::shared_ptr<std::function<void()>> watch;  // It is set while it awaits a change.
         bool is_wake_posted = false;
     } reads_;
 };

@@ -150,13 +150,13 @@ std::shared_ptr<SharePartition> ShareSessions::open(const std::string& group,
                                                     std::uint64_t partition) {
     const auto found = partitions_.find({partition, group});
     if (found != partitions_.end() && found->second->check()) return found->second;
-    ClusterPartition* const log = context_.find_partition(partition);
+    ClusterPartitionView* const log = context_.find_partition(partition);
     const bool has_state =
         context_.core.state().note(cluster::share_state_note(group, partition)).version != 0;
     if (log == nullptr || !context_.has_group(group) ||
         (!has_state && !context_.admit_state(group)))
         return nullptr;
-    auto opened = std::make_shared<SharePartition>(context_, group, log->kept());
+    auto opened = std::make_shared<SharePartition>(context_, group, log->shared_from_this());
     partitions_[{partition, group}] = opened;
     opened->start();
     return opened;

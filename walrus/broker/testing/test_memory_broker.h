@@ -22,7 +22,7 @@
 
 namespace walrus::broker {
 
-class MemoryPartition final : public Partition {
+class MemoryPartition final : public Partition, public PartitionView {
 public:
     explicit MemoryPartition(std::int32_t index) : index_(index) {}
 
@@ -36,6 +36,8 @@ public:
         info.high_watermark = info.log_end_offset = end_;
         return info;
     }
+    ReadableOffsets readable_offsets() const override { return {start_, end_}; }
+    std::shared_ptr<PartitionView> kept() override { return {shared_from_this(), this}; }
     std::int32_t client_epoch() const override { return epoch; }
     bool is_led_here() const override { return true; }
 
@@ -142,6 +144,7 @@ public:
     std::vector<std::uint64_t> fetched;  // From where, each time.
 
 private:
+    void run_on_shard(ShardWork work, std::function<void()> done) override { work(*this, done); }
     AppendResult check(Bytes bytes) {
         AppendResult result;
         const auto batch = records::RecordBatchView::parse_only(bytes);

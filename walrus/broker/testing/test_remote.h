@@ -48,9 +48,9 @@ public:
 
     using TransactionalWorld::add_group, TransactionalWorld::add_offset, TransactionalWorld::append,
         TransactionalWorld::committed, TransactionalWorld::end, TransactionalWorld::init,
-        TransactionalWorld::led, TransactionalWorld::make, TransactionalWorld::offsets_,
-        TransactionalWorld::restart, TransactionalWorld::Texts, TransactionalWorld::world_,
-        TransactionalWorld::write;
+        TransactionalWorld::led, TransactionalWorld::view, TransactionalWorld::make,
+        TransactionalWorld::offsets_, TransactionalWorld::restart, TransactionalWorld::Texts,
+        TransactionalWorld::world_, TransactionalWorld::write;
 
     void make_tiered(const std::string& topic, std::vector<ConfigEntry> configs = {}) {
         configs.insert(configs.begin(), {{"remote.storage.enable", "true"},
@@ -73,7 +73,7 @@ public:
     }
     bool await_offload(const std::string& name, std::uint64_t local_start) {
         return world_.run_until(
-            [&] { return led(name).info().local_start_offset.value >= local_start; });
+            [&] { return view(name).info().local_start_offset.value >= local_start; });
     }
     RemoteStatus status() { return world_[world_.controller()].remote_storage()->status(); }
     // Returns a checkpoint that began after this call, or 0 if none completes.

@@ -34,8 +34,11 @@ protected:
         world_.run_for(50);
     }
     TransactionCoordinator& coordinator() { return *world_[world_.controller()].transactions(); }
-    Partition& led(const std::string& topic) {
+    PartitionView& view(const std::string& topic) {
         return *world_[world_.leader(topic)].find(topic, 0);
+    }
+    Partition& led(const std::string& topic) {
+        return *world_.partition(world_.leader(topic), topic);
     }
 
     // Asks again as long as a client would.

@@ -157,13 +157,14 @@ Answer World::wait_for(const std::function<void(std::function<void(Answer)>)>& a
 }
 
 Partition* World::partition(cluster::NodeId at, const std::string& topic, std::int32_t index) {
-    Partition* found = nullptr;
-    const bool is_known = run_until([&] {
-        found = (*this)[at].find(topic, index);
-        return found != nullptr;
-    });
+    const bool is_known = run_until([&] { return (*this)[at].find(topic, index) != nullptr; });
     WALRUS_ASSERT(is_known);
-    return found;
+    std::vector<net::Loop*> loops = nodes_.at(at).options.shards.loops;
+    loops.insert(loops.begin(), &loop_);
+    const PartitionRoute route = *(*this)[at].attach(loops, 0)->route(topic, index);
+    const std::unique_ptr<LoopBroker> owner = (*this)[at].attach(loops, route.loop);
+    owner->catch_up();
+    return owner->find(route);
 }
 
 // --- topics ---
@@ -308,7 +309,7 @@ std::vector<Consumed> World::consume(const std::string& topic) {
     const cluster::NodeId from = leader(topic);
     const Result<Offset> end = end_offset(from, topic);
     WALRUS_ASSERT(end.has_value());
-    Offset next = partition(from, topic)->info().log_start_offset;
+    Offset next = (*this)[from].find(topic, 0)->info().log_start_offset;
     while (next < *end) {
         FetchedBatches fetched = fetch(from, topic, next);
         if (!fetched.status || fetched.size_bytes == 0)

@@ -50,6 +50,8 @@ public:
     member::ClusterMember& member(cluster::NodeId id) { return *nodes_.at(id).member; }
     // Returns the shard that owns the partition on this broker.
     member::PartitionHost& host(cluster::NodeId id, cluster::TopicId partition);
+    // Returns the partition in its shard, as Produce and Fetch reach it.  Waits until it exists.
+    Partition* partition(cluster::NodeId at, const std::string& topic, std::int32_t index = 0);
     testing::SimEnv& disk(cluster::NodeId id) { return nodes_.at(id).disk; }
     testing::MemoryNetwork& network() { return network_; }
     testing::ManualLoop& loop() { return loop_; }
@@ -94,7 +96,6 @@ public:
 
 private:
     static member::ShardOptions default_shards();
-    Partition* partition(cluster::NodeId at, const std::string& topic, std::int32_t index = 0);
     void append(Partition& where, const std::vector<std::string>& values,
                 records::BatchProducer producer, std::function<void(const AppendResult&)> done);
     template <class Answer>

@@ -30,8 +30,8 @@ Status check_replicas(const Core& core, const cluster::Topic& partition) {
 
 }  // namespace
 
-PutQueue::PutQueue(Core& core, ClusterPartition& partition, ProducerSource producers)
-    : core_(core), partition_(partition.kept()), producers_(std::move(producers)) {}
+PutQueue::PutQueue(Core& core, ClusterPartitionView& partition, ProducerSource producers)
+    : core_(core), partition_(partition.shared_from_this()), producers_(std::move(producers)) {}
 
 PutQueue::~PutQueue() {
     core_.loop.cancel(timer_);
@@ -39,8 +39,9 @@ PutQueue::~PutQueue() {
 }
 
 void PutQueue::put(Bytes value, StatusCallback done) {
-    if (const Status has_space = partition_->space(); !has_space) return done(has_space);
-    if (const cluster::Topic* topic = core_.topic(partition_->place().topic))
+    const cluster::Topic* const topic = core_.topic(partition_->place().topic);
+    if (const Status has_space = core_.space(topic); !has_space) return done(has_space);
+    if (topic != nullptr)
         if (const Status enough = check_replicas(core_, *topic); !enough) return done(enough);
     core_.room.add(value.size());
     waiting_.push_back({std::string(as_text(value)), std::move(done),
@@ -150,7 +151,7 @@ void PutQueue::send() {
         --calls_;
         on_result(attempt, result);
     };
-    if (flight.sent_to == core_.self()) return partition_->append_checked(flight.batch, answered);
+    if (flight.sent_to == core_.self()) return partition_->append(flight.batch, answered);
     core_.member->call(
         flight.sent_to, encode_call(AppendCall{partition_->place().topic, flight.batch}),
         core_.options.call_timeout_ms,

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "walrus/broker/core.h"
-#include "walrus/broker/partition/partition.h"
+#include "walrus/broker/partition/partition_view.h"
 
 namespace walrus::broker {
 
@@ -27,7 +27,7 @@ using ProducerSource =
 class PutQueue {
 public:
     // `partition` of this node, for when it leads the topic.
-    PutQueue(Core& core, ClusterPartition& partition, ProducerSource producers);
+    PutQueue(Core& core, ClusterPartitionView& partition, ProducerSource producers);
     ~PutQueue();
 
     void put(Bytes value, StatusCallback done);
@@ -65,7 +65,7 @@ private:
     void try_later();
 
     Core& core_;
-    const std::shared_ptr<ClusterPartition> partition_;
+    const std::shared_ptr<ClusterPartitionView> partition_;
     const ProducerSource producers_;
     std::deque<Put> waiting_;
     std::optional<Flight> flight_;

@@ -98,7 +98,7 @@ void ClusterRecords::put(std::string_view topic, Bytes value, StatusCallback don
 PutQueue* ClusterRecords::queue_of(cluster::TopicId topic) {
     const auto found = queues_.find(topic);
     if (found != queues_.end()) return found->second.get();
-    ClusterPartition* partition = find_partition_(topic);
+    ClusterPartitionView* partition = find_partition_(topic);
     if (partition == nullptr) return nullptr;
     auto producers = [this](bool fresh, std::function<void(Result<cluster::ProducerId>)> done) {
         give_producer(fresh, std::move(done));
@@ -174,7 +174,7 @@ void ClusterRecords::finish(const std::shared_ptr<Getting>& getting, Got record)
 }
 
 void ClusterRecords::get_here(cluster::TopicId id, RecordCallback done) {
-    ClusterPartition* partition = find_partition_(id);
+    ClusterPartitionView* partition = find_partition_(id);
     const cluster::Topic* topic = core_.topic(id);
     if (partition == nullptr || topic == nullptr)
         return done(Error{Errc::kNotFound, "get: the topic is not known here"});
@@ -198,7 +198,7 @@ void ClusterRecords::answer(const AppendCall& call, const std::function<void(std
     const auto fail = [&](Error error) {
         done(encode_answer(AppendAnswer{.error = std::move(error)}));
     };
-    ClusterPartition* partition = find_partition_(call.topic);
+    ClusterPartitionView* partition = find_partition_(call.topic);
     if (partition == nullptr) return fail({Errc::kNotFound, "append: the topic is not known here"});
     const auto checked =
         records::check_batch(as_bytes(call.batch.data.text()),
@@ -206,13 +206,17 @@ void ClusterRecords::answer(const AppendCall& call, const std::function<void(std
     if (!checked) return fail(checked.error());
     if (checked->records != call.batch.records)
         return fail({Errc::kInvalidArgument, "append: the batch has another number of records"});
-    partition->append_checked(call.batch, answered_by(done));
+    partition->append(call.batch, answered_by(done));
 }
 
 void ClusterRecords::answer(const MarkCall& call, const std::function<void(std::string)>& done) {
-    ClusterPartition* partition = find_partition_(call.topic);
+    ClusterPartitionView* partition = find_partition_(call.topic);
     if (partition == nullptr) return answered_by(done)({.status = no_topic("of a transaction")});
-    partition->end_transaction(call.producer, call.decided, answered_by(done));
+    const auto mark = [call](Partition& owned, AppendDone reply) {
+        static_cast<ClusterPartition&>(owned).end_transaction(call.producer, call.decided,
+                                                              std::move(reply));
+    };
+    partition->call(mark, AppendDone(answered_by(done)));
 }
 
 void ClusterRecords::answer(const AddPartitionsCall& call,
@@ -224,7 +228,7 @@ void ClusterRecords::answer(const HighWatermarksCall& call,
                             const std::function<void(std::string)>& done) {
     HighWatermarksAnswer led;
     for (const cluster::TopicId id : call.partitions) {
-        const ClusterPartition* const partition = find_partition_(id);
+        const ClusterPartitionView* const partition = find_partition_(id);
         if (partition != nullptr && partition->is_led_here())
             led.offsets[id] = partition->readable_offsets().high_watermark;
     }
@@ -277,10 +281,13 @@ void ClusterRecords::topic_changed(cluster::TopicId topic) {
     found->second->close();
     retired_.push_back(std::move(found->second));
     queues_.erase(found);
-}
-
-void ClusterRecords::free_retired() {
-    std::erase_if(retired_, [](const auto& queue) { return queue->is_idle(); });
+    if (std::exchange(is_freeing_, true)) return;
+    constexpr std::uint64_t kFreeRetiredMs = 1'000;
+    const auto free_idle = [this] {
+        is_freeing_ = false;
+        std::erase_if(retired_, [](const auto& queue) { return queue->is_idle(); });
+    };
+    core_.later(free_idle, kFreeRetiredMs);
 }
 
 void ClusterRecords::close() {

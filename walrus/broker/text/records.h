@@ -11,7 +11,7 @@
 
 #include "walrus/broker/call_codec.h"
 #include "walrus/broker/core.h"
-#include "walrus/broker/partition/partition.h"
+#include "walrus/broker/partition/partition_view.h"
 #include "walrus/broker/text/put_queue.h"
 #include "walrus/broker/text/record_service.h"
 #include "walrus/broker/text/shared_cursor.h"
@@ -19,7 +19,6 @@
 namespace walrus::broker {
 
 // This node's partition object of a topic, or null.
-using FindPartition = std::function<ClusterPartition*(cluster::TopicId topic)>;
 
 // On the loop.  `core`, `offsets` and the partitions outlive it.
 class ClusterRecords final : public RecordService {
@@ -32,8 +31,6 @@ public:
     // A request of another node, or of this one.
     void on_call(std::string_view request, std::function<void(std::string)> answer);
     void topic_changed(cluster::TopicId topic);
-    // What deleted topics have left behind, as far as nobody waits for it.
-    void free_retired();
     void close();
 
 private:
@@ -66,6 +63,7 @@ private:
     SharedCursors cursors_;
     std::map<cluster::TopicId, std::unique_ptr<PutQueue>> queues_;
     std::vector<std::unique_ptr<PutQueue>> retired_;  // Of deleted topics; answers may be due.
+    bool is_freeing_ = false;
     std::map<std::uint64_t, std::shared_ptr<Getting>> gettings_;
     std::uint64_t last_getting_ = 0;
     cluster::ProducerId producer_ = 0;  // Of this run; 0: none yet.

@@ -16,7 +16,7 @@ constexpr std::size_t kUnpackedPerTurn = 1 << 20;
 
 // --- RecordWalker ---
 
-Status RecordWalker::start(const Partition* partition, Offset from, FetchedBatches fetched) {
+Status RecordWalker::start(const PartitionView* partition, Offset from, FetchedBatches fetched) {
     forget();
     partition_ = partition;
     next_ = from;
@@ -119,20 +119,21 @@ void SharedCursor::go_on() {
 
 // Who comes while this is asked may know of records that it does not cover: not answered by it.
 void SharedCursor::confirm_end(Offset from) {
-    partition_->stable_offset([this, from, asked = waiting_.size()](const Result<Offset>& end) {
+    const OffsetCallback on_end = [this, from, asked = waiting_.size()](const Result<Offset>& end) {
         if (!end) return fail(end.error());
         if (from < *end) return fetch(from);
         walker_.forget();
         is_busy_ = false;
         answer_first(asked, std::optional<std::string>());
         serve();
-    });
+    };
+    partition_->call(&Partition::stable_offset, on_end);
 }
 
 void SharedCursor::fetch(Offset from) {
-    partition_->fetch_committed(
-        partition_, from, kFetchBytes,
-        [this, from](FetchedBatches fetched) { on_fetched(from, std::move(fetched)); });
+    partition_->read(from, kFetchBytes, true, [this, from](FetchedBatches fetched) {
+        on_fetched(from, std::move(fetched));
+    });
 }
 
 void SharedCursor::on_fetched(Offset from, FetchedBatches fetched) {
@@ -208,7 +209,7 @@ void SharedCursor::answer_first(std::size_t count,
 
 // --- SharedCursors ---
 
-SharedCursor& SharedCursors::of(std::string_view topic, Partition& partition) {
+SharedCursor& SharedCursors::of(std::string_view topic, PartitionView& partition) {
     auto found = cursors_.find(topic);
     // A topic that was deleted and created again has another partition.
     if (found != cursors_.end() && &found->second->partition() != &partition &&

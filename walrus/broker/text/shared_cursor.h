@@ -33,12 +33,12 @@ public:
     };
 
     // Where read() goes on without another fetch, if it can.
-    bool is_at(const Partition* partition, Offset offset) const {
+    bool is_at(const PartitionView* partition, Offset offset) const {
         return partition_ == partition && next_ == offset && reader_.has_value();
     }
     Offset next() const { return next_; }  // One past what was read last.
     // The bytes to walk, beginning with the batch that holds `from`.
-    Status start(const Partition* partition, Offset from, FetchedBatches fetched);
+    Status start(const PartitionView* partition, Offset from, FetchedBatches fetched);
     // Unpacks about `bytes` at most.  False: read() has more to unpack.
     bool prepare(std::size_t bytes) { return !reader_ || reader_->prepare(bytes); }
     // The next record; nothing: all were read.  An error is one of what was fetched: nothing is
@@ -50,7 +50,7 @@ private:
     Status open_next_batch();
     Result<std::optional<Walked>> pass_batch(const Error& error);
 
-    const Partition* partition_ = nullptr;
+    const PartitionView* partition_ = nullptr;
     Offset next_;
     BatchCursor batches_;
     std::vector<records::AbortedRange> aborted_;
@@ -61,9 +61,9 @@ private:
 // Used on the loop.  The store and everything else outlive it; it outlives its callbacks.
 class SharedCursor {
 public:
-    SharedCursor(std::string topic, Partition& partition, OffsetStore& offsets, net::Loop& loop)
+    SharedCursor(std::string topic, PartitionView& partition, OffsetStore& offsets, net::Loop& loop)
         : topic_(std::move(topic)),
-          partition_(partition.shared_from_this()),
+          partition_(partition.kept()),
           index_(partition.info().index),
           offsets_(offsets),
           loop_(loop) {}
@@ -72,7 +72,7 @@ public:
     void get(RecordCallback done);
 
     const std::string& topic() const { return topic_; }
-    const Partition& partition() const { return *partition_; }
+    const PartitionView& partition() const { return *partition_; }
     bool is_busy() const { return is_busy_; }
 
 private:
@@ -99,7 +99,7 @@ private:
     void answer_first(std::size_t count, const Result<std::optional<std::string>>& answer);
 
     const std::string topic_;
-    const std::shared_ptr<Partition> partition_;
+    const std::shared_ptr<PartitionView> partition_;
     const std::int32_t index_;  // Of the partition.
     OffsetStore& offsets_;
     net::Loop& loop_;
@@ -119,7 +119,7 @@ public:
     SharedCursors(OffsetStore& offsets, net::Loop& loop) : offsets_(offsets), loop_(loop) {}
 
     // The cursor of a topic; of this turn of the loop.
-    SharedCursor& of(std::string_view topic, Partition& partition);
+    SharedCursor& of(std::string_view topic, PartitionView& partition);
 
 private:
     // So many topics keep what they have unpacked between two reads, besides those in use.

@@ -108,8 +108,8 @@ TEST_F(TopicPlacementTest, EmptyOffsetsDoNotFillASegment) {
     write(1);
     const auto expect_success = [](void*, const AppendResult& done) { EXPECT_TRUE(done.status); };
     for (int i = 0; i < 5; ++i)
-        world_[1].find("t", 0)->append(as_bytes(empty_batch(Offset{0}, Offset{1'000})), Acks::kAll,
-                                       {expect_success});
+        world_.partition(1, "t", 0)->append(as_bytes(empty_batch(Offset{0}, Offset{1'000})),
+                                            Acks::kAll, {expect_success});
     write(2);
     EXPECT_EQ(partition.segments.size(), 2U);
     EXPECT_EQ(partition.first().length, 5'002U);

@@ -146,7 +146,7 @@ void ClusterBroker::make_partitions(const std::shared_ptr<Change>& change) {
     };
     std::vector<cluster::TopicId> surplus;
     if (const auto left = topics_.find(change->spec.name); left != topics_.end())
-        for (const ClusterPartition* partition : left->second.by_index)
+        for (const ClusterPartitionView* partition : left->second.by_index)
             if (partition != nullptr && partition->place().index >= wanted)
                 surplus.push_back(partition->place().topic);
     change->parts_left += surplus.size() + static_cast<std::size_t>(wanted - 1);
@@ -253,7 +253,7 @@ void ClusterBroker::delete_topic(std::string_view name, StatusCallback done) {
         drop_partition(kept, first);
     };
     std::vector<cluster::TopicId> others;
-    for (const ClusterPartition* partition : found->second.by_index)
+    for (const ClusterPartitionView* partition : found->second.by_index)
         if (partition != nullptr && partition->place().index > 0)
             others.push_back(partition->place().topic);
     change->parts_left += others.size();

@@ -62,10 +62,11 @@ void decide_abort(Core& core, const ForcedAbort& abort, StoredTransaction stored
 void abort_if_open(Core& core, const ForcedAbort& abort, const AbortDone& done) {
     const cluster::Topic* const topic = core.find(abort.place.topic, abort.place.partition);
     if (topic == nullptr) return done(ErrorCode::kUnknownTopicOrPartition);
-    if (ShardClient* const shard = core.other_shard_of(topic->id))
-        return shard->request(done, [abort](ShardBroker& broker, const AbortDone& reply) {
-            force_abort(broker.core(), abort, reply);
-        });
+    if (core.cluster_member != nullptr && !core.member->owns(topic->id))
+        return core.shard_of(topic->id).request(
+            done, [abort](ShardBroker& broker, const AbortDone& reply) {
+                force_abort(broker.core(), abort, reply);
+            });
     const cluster::ProducerTable* const table = core.member->producers(topic->id);
     if (table == nullptr || !core.leads(*topic)) return done(ErrorCode::kNotLeaderOrFollower);
     const auto producer = static_cast<cluster::ProducerId>(abort.producer);

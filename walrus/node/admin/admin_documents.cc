@@ -331,15 +331,15 @@ Readiness readiness(const AdminSource& source) {
 
 void messages_json(const AdminSource& source, const MessagesQuery& query,
                    std::function<void(Writing)> done) {
-    broker::Partition* partition = source.broker->find(query.topic, query.partition);
+    broker::PartitionView* partition = source.broker->find(query.topic, query.partition);
     if (partition == nullptr)
         return done([query]() -> Result<std::string> {
             return Error{Errc::kNotFound, fmt::format("partition {} of topic '{}' was not found",
                                                       query.partition, query.topic)};
         });
     constexpr std::uint64_t kFetchBytes = 1 << 20;
-    partition->fetch(
-        Offset{query.offset}, kFetchBytes,
+    partition->read(
+        Offset{query.offset}, kFetchBytes, false,
         [query, done = std::move(done)](broker::FetchedBatches fetched) {
             done([query, fetched = std::move(fetched)] { return fetched_json(query, fetched); });
         });

@@ -40,7 +40,7 @@ bool Survey::gather_partitions() {
         for (;;) {
             if (left-- == 0) return true;
             const auto index = static_cast<std::int32_t>(topic.partitions.size());
-            const broker::Partition* const partition = broker_.find(topic.name, index);
+            const broker::PartitionView* const partition = broker_.find(topic.name, index);
             if (partition == nullptr) break;
             topic.partitions.push_back(partition->info());
         }

@@ -73,6 +73,7 @@ Status ClusterStorage::open() {
     broker::ClusterBrokerOptions for_broker = broker_options(config_);
     for_broker.coordinator_changed = parts_.coordinator_changed;
     for_broker.metadata_applied = parts_.metadata_applied;
+    for_broker.tail_cache_bytes = parts_.memory.tail_cache_bytes;
     for_broker.compaction_key_bytes = parts_.memory.compaction_key_bytes;
     for_broker.failed = parts_.failed;
     if (object_store_ != nullptr) for_broker.remote = object_store_->context();

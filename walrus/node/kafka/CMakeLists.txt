@@ -9,6 +9,7 @@ walrus_room(node_kafka
           connections/main_loop_requests.cc connections/kafka_connection.cc
           connections/loop_service.cc service.cc memory/fetch_memory.cc
           fetching/fetch.cc fetching/fetch_reply.cc fetching/fetch_round.cc
+          fetching/backlog_turns.cc
           fetching/fetch_session.cc fetching/shard_reads.cc
           producing/produce.cc producing/resends.cc producing/shard_appends.cc
           share/share_fetch_requests.cc share/share_group_requests.cc
@@ -19,6 +20,7 @@ walrus_room(node_kafka
   TESTS   access_test.cc admin_requests_test.cc errors_test.cc golden_requests_test.cc
           requests_test.cc sasl_test.cc users_test.cc versions_test.cc authorization_test.cc
           quota_throttle_test.cc conformance_test.cc memory/fetch_memory_test.cc
+          fetching/backlog_turns_test.cc
           fetching/fetch_test.cc producing/ordering_test.cc producing/produce_test.cc
           producing/produce_window_test.cc connections/event_loops_test.cc
   TEST_DEPS walrus::testing OpenSSL::Crypto

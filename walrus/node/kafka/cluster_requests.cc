@@ -46,7 +46,7 @@ MetadataTopicResponse describe_topic(const Context& context, const std::string& 
                                 .is_internal = name == broker::kOffsetsTopic};
     // A whole description has every config, too.
     for (std::int32_t i = 0;; ++i) {
-        const broker::Partition* const partition = context.broker.find(name, i);
+        const broker::PartitionView* const partition = context.broker.find(name, i);
         if (partition == nullptr) break;
         broker::PartitionInfo info = partition->info();
         topic.partitions.push_back(

@@ -24,7 +24,7 @@ void add_partition(DescribedLogDir& directory, const std::string& topic,
 void add_sizes(const broker::Broker& broker, broker::BrokerId self, const LogDirTopic& asked,
                std::vector<DescribedLogDir>& directories) {
     for (const std::int32_t index : asked.partitions) {
-        const broker::Partition* const partition = broker.find(asked.name, index);
+        const broker::PartitionView* const partition = broker.find(asked.name, index);
         if (partition == nullptr) continue;
         const broker::PartitionInfo info = partition->info();
         if (info.stored_bytes == 0 && std::ranges::count(info.replicas, self) == 0) continue;
@@ -121,7 +121,7 @@ void handle(const Context& context, const AlterReplicaLogDirsRequest& request, C
                     {index,
                      may ? ErrorCode::kLogDirNotFound : ErrorCode::kClusterAuthorizationFailed});
                 if (!may || directory == paths.size()) continue;
-                const broker::Partition* const found = context.broker.find(topic.name, index);
+                const broker::PartitionView* const found = context.broker.find(topic.name, index);
                 const broker::PartitionInfo info = found ? found->info() : broker::PartitionInfo();
                 start_move(context.broker, {topic.name, index}, directory,
                            info.stored_bytes > 0 || std::ranges::count(info.replicas, self) > 0,

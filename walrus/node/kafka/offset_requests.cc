@@ -53,7 +53,6 @@ struct ListedPlace {
     std::size_t topic;
     std::size_t partition;
     bool is_committed_only;
-    Offset limit = Offset{UINT64_MAX};  // No record from here on is found by its time.
 
     void refuse(ErrorCode error) const { fill(error, -1, -1, broker::kNoClientEpoch); }
     void fill(ErrorCode error, std::int64_t offset, std::int64_t timestamp_ms,
@@ -65,53 +64,73 @@ struct ListedPlace {
         part.leader_epoch = leader_epoch;
         if (error == ErrorCode::kNone && offset >= 0) part.old_style_offsets = {offset};
     }
-    // Reports an offset with the epoch of its record.  Tools commit this epoch with the offset, and
-    // some consumers then commit no record whose epoch is lower.
-    void report(broker::Partition& source, const broker::TimedOffset& found) const {
-        source.leader_epoch_at(found.offset, [place = *this, found](std::int32_t epoch) {
-            place.fill(ErrorCode::kNone, number(found.offset), found.timestamp_ms.value_or(-1),
-                       epoch);
-        });
-    }
 };
 
-void find_time(const std::shared_ptr<broker::Partition>& partition, std::int64_t time,
-               const ListedPlace& place) {
-    partition->offset_at(time, [partition, place](const Result<broker::TimedOffset>& found) {
-        if (!found) return place.refuse(read_error(found.error()));
-        // The end of the log is no record; Kafka says that there is none.
-        if (!found->timestamp_ms || found->offset >= place.limit)
-            return place.refuse(ErrorCode::kNone);
-        place.report(*partition, *found);
+struct ListedOffset {
+    std::optional<broker::TimedOffset> found = {};  // It is empty if there is no such record.
+    std::int32_t leader_epoch = broker::kNoClientEpoch;
+};
+using ListedCallback = std::function<void(Result<ListedOffset>)>;
+
+// Reports an offset with the epoch of its record.  Tools commit this epoch with the offset, and
+// some consumers then commit no record whose epoch is lower.  It runs on the partition's loop.
+void report_with_epoch(broker::Partition& partition, const broker::TimedOffset& found,
+                       const ListedCallback& done) {
+    partition.leader_epoch_at(found.offset, [found, done](std::int32_t epoch) {
+        done(ListedOffset{found, epoch});
     });
 }
 
-// Halves the time between what is known to have a record and what is known to have none: 63 steps
-// at most, each of which is told by the index or reads a little.
-struct LatestTime {
+// Finds the first record at or after a time, or else the record with the latest time.  For the
+// latter, it halves the range of times at most 63 times.  It runs on the partition's loop.
+struct TimeLookup {
     std::shared_ptr<broker::Partition> partition;
-    ListedPlace place;
-    std::int64_t none_from = INT64_MAX;  // No record is as late as that.
-    broker::TimedOffset best = {};       // The first of the latest that were found.
+    ListedCallback done;
+    bool wants_latest = false;
+    Offset limit = Offset{UINT64_MAX};   // No record from here on is found.
+    std::int64_t none_from = INT64_MAX;  // No record is as late as this.
+    broker::TimedOffset best = {};
 
-    void look(std::int64_t time_ms) {
+    void look(std::int64_t time_ms) const {
         partition->offset_at(
             time_ms, [search = *this, time_ms](const Result<broker::TimedOffset>& found) mutable {
-                if (!found) return search.place.refuse(read_error(found.error()));
-                if (found->timestamp_ms && found->offset < search.place.limit)
+                if (!found) return search.done(found.error());
+                if (found->timestamp_ms && found->offset < search.limit)
                     search.best = *found;
                 else
                     search.none_from = time_ms;
-                search.go_on();
+                search.narrow();
             });
     }
-    void go_on() {
-        if (!best.timestamp_ms) return place.refuse(ErrorCode::kNone);  // There is no record.
+    void narrow() const {
+        if (!best.timestamp_ms) return done(ListedOffset());
         const std::int64_t known = *best.timestamp_ms;
-        if (none_from - known > 1) return look(known + (none_from - known) / 2);
-        place.report(*partition, best);
+        if (wants_latest && none_from - known > 1) return look(known + (none_from - known) / 2);
+        report_with_epoch(*partition, best, done);
     }
 };
+
+void find_time(broker::Partition& partition, std::int64_t time, bool is_committed_only,
+               ListedCallback done) {
+    TimeLookup search{partition.shared_from_this(), std::move(done), time == kLatestTime};
+    const std::int64_t first_ms = search.wants_latest ? 0 : time;
+    if (!is_committed_only) return search.look(first_ms);
+    partition.stable_offset([search, first_ms](const Result<Offset>& limit) mutable {
+        if (!limit) return search.done(limit.error());
+        search.limit = *limit;
+        search.look(first_ms);
+    });
+}
+
+// Returns the offset for a special timestamp that the metadata answers, if there is one.
+std::optional<Offset> known_offset(const broker::PartitionInfo& info, std::int64_t timestamp) {
+    if (timestamp == kEarliest) return info.log_start_offset;
+    if (timestamp == kEarliestLocal) return info.local_start_offset;
+    if (timestamp == kCompactedEnd) return info.compacted_end;
+    if (timestamp == kEarliestPendingUpload) return info.tiered_end;
+    if (info.tiered_end > info.log_start_offset) return Offset{info.tiered_end->value - 1};
+    return std::nullopt;
+}
 
 void list_one(const Context& context, broker::BrokerId self, const std::string& topic,
               const ListOffsetsPartition& asked, const ListedPlace& place) {
@@ -119,39 +138,34 @@ void list_one(const Context& context, broker::BrokerId self, const std::string& 
         return place.refuse(ErrorCode::kUnsupportedVersion);
     if (!place.answer->asker().may(Operation::kDescribe, Resource::kTopic, topic))
         return place.refuse(ErrorCode::kTopicAuthorizationFailed);
-    broker::Partition* partition = context.broker.find(topic, asked.index);
+    broker::PartitionView* partition = context.broker.find(topic, asked.index);
     if (partition == nullptr) return place.refuse(ErrorCode::kUnknownTopicOrPartition);
     const broker::PartitionInfo info = partition->info();
     const ErrorCode error = leader_error(info, self, asked.current_leader_epoch);
     if (error != ErrorCode::kNone) return place.refuse(error);
     place.refuse(ErrorCode::kRequestTimedOut);  // It stays if a callback is dropped.
     if (asked.timestamp == kLatest) {
-        const auto tell = [place, current = info.client_epoch](const Result<Offset>& end) {
+        broker::OffsetCallback on_end = [place,
+                                         epoch = info.client_epoch](const Result<Offset>& end) {
             if (!end) return place.refuse(read_error(end.error()));
-            place.fill(ErrorCode::kNone, number(*end), -1, current);
+            place.fill(ErrorCode::kNone, number(*end), -1, epoch);
         };
-        return place.is_committed_only ? partition->stable_offset(tell)
-                                       : partition->end_offset(tell);
+        return partition->call(place.is_committed_only ? &broker::Partition::stable_offset
+                                                       : &broker::Partition::end_offset,
+                               std::move(on_end));
     }
-    if (asked.timestamp == kEarliest) return place.report(*partition, {info.log_start_offset});
-    if (asked.timestamp == kEarliestLocal)
-        return place.report(*partition, {info.local_start_offset});
-    if (asked.timestamp == kCompactedEnd) return place.report(*partition, {info.compacted_end});
-    if (asked.timestamp == kEarliestPendingUpload)
-        return info.tiered_end ? place.report(*partition, {*info.tiered_end})
-                               : place.refuse(ErrorCode::kNone);
-    if (asked.timestamp == kLatestTiered)
-        return info.tiered_end > info.log_start_offset
-                   ? place.report(*partition, {Offset{info.tiered_end->value - 1}})
-                   : place.refuse(ErrorCode::kNone);
-    auto search = [kept = partition->shared_from_this(), place = place,
-                   time = asked.timestamp](const Result<Offset>& limit) mutable {
-        if (!limit) return place.refuse(read_error(limit.error()));
-        place.limit = *limit;
-        if (time != kLatestTime) return find_time(kept, time, place);
-        LatestTime{.partition = kept, .place = place}.look(0);
+    ListedCallback on_listed = [place](const Result<ListedOffset>& listed) {
+        if (!listed) return place.refuse(read_error(listed.error()));
+        if (!listed->found) return place.refuse(ErrorCode::kNone);
+        place.fill(ErrorCode::kNone, number(listed->found->offset),
+                   listed->found->timestamp_ms.value_or(-1), listed->leader_epoch);
     };
-    place.is_committed_only ? partition->stable_offset(search) : search(place.limit);
+    if (asked.timestamp >= 0 || asked.timestamp == kLatestTime)
+        return partition->call(&find_time, std::move(on_listed), asked.timestamp,
+                               place.is_committed_only);
+    const std::optional<Offset> known = known_offset(info, asked.timestamp);
+    if (!known) return place.refuse(ErrorCode::kNone);
+    partition->call(&report_with_epoch, std::move(on_listed), broker::TimedOffset{*known});
 }
 
 }  // namespace
@@ -205,7 +219,7 @@ void handle(const Context& context, OffsetForLeaderEpochRequest request, Call ca
                 end.error = ErrorCode::kTopicAuthorizationFailed;
                 continue;
             }
-            const broker::Partition* partition = context.broker.find(asked.name, part.index);
+            const broker::PartitionView* partition = context.broker.find(asked.name, part.index);
             if (partition == nullptr) {
                 end.error = ErrorCode::kUnknownTopicOrPartition;
                 continue;
@@ -237,9 +251,9 @@ struct DeletedPlace {
 
 // Up to `keep`; -1: all that was acknowledged, which in a cluster others may know sooner than the
 // leader's own disk.
-void delete_before(broker::Partition& partition, std::int64_t keep, const DeletedPlace& place) {
-    partition.end_offset([kept = partition.shared_from_this(), keep,
-                          place](const Result<Offset>& end) {
+void delete_before(broker::PartitionView& partition, std::int64_t keep, const DeletedPlace& place) {
+    broker::OffsetCallback on_end = [kept = partition.kept(), keep,
+                                     place](const Result<Offset>& end) {
         if (!end) {
             place.part().error = read_error(end.error());
             return;
@@ -250,7 +264,8 @@ void delete_before(broker::Partition& partition, std::int64_t keep, const Delete
             place.part().error = is_compacted ? ErrorCode::kPolicyViolation : read_error(status);
             if (status) place.part().low_watermark = number(kept->info().log_start_offset);
         });
-    });
+    };
+    partition.call(&broker::Partition::end_offset, std::move(on_end));
 }
 
 }  // namespace
@@ -271,7 +286,7 @@ void handle(const Context& context, DeleteRecordsRequest request, Call call) {
                 part.error = ErrorCode::kTopicAuthorizationFailed;
                 continue;
             }
-            broker::Partition* partition = context.broker.find(asked.name, part.index);
+            broker::PartitionView* partition = context.broker.find(asked.name, part.index);
             if (partition == nullptr) {
                 part.error = ErrorCode::kUnknownTopicOrPartition;
                 continue;

@@ -9,7 +9,7 @@ using namespace protocol::kafka;
 namespace {
 
 // Of a partition that is to be elected for; kNone: its preferred node is to be tried.
-PartitionOutcome check_election(const broker::Partition* partition, std::int32_t index,
+PartitionOutcome check_election(const broker::PartitionView* partition, std::int32_t index,
                                 bool is_unclean) {
     if (partition == nullptr) return {index, ErrorCode::kUnknownTopicOrPartition};
     const broker::BrokerId leader = partition->info().leader;
@@ -26,7 +26,7 @@ PartitionOutcome check_election(const broker::Partition* partition, std::int32_t
     return {index, is_needed ? ErrorCode::kNone : ErrorCode::kElectionNotNeeded};
 }
 
-PartitionOutcome check_reassignment(const broker::Partition* partition,
+PartitionOutcome check_reassignment(const broker::PartitionView* partition,
                                     const ReassignedPartition& asked, bool may_change_factor) {
     if (partition == nullptr) return {asked.index, ErrorCode::kUnknownTopicOrPartition};
     if (!asked.replicas)
@@ -124,7 +124,7 @@ void handle(const Context& context, ListPartitionReassignmentsRequest request, C
     for (const TopicPartitions& topic : *request.topics) {
         MovingTopic moving{topic.name};
         for (const std::int32_t index : topic.partitions) {
-            const broker::Partition* const partition = context.broker.find(topic.name, index);
+            const broker::PartitionView* const partition = context.broker.find(topic.name, index);
             broker::Assignment now =
                 partition == nullptr ? broker::Assignment() : partition->assignment();
             if (!now.is_moving) continue;

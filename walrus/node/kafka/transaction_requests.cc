@@ -264,7 +264,7 @@ private:
 // retention or compaction has removed the batch.
 struct TimestampLookup {
     net::Loop& loop;
-    std::shared_ptr<broker::Partition> partition;
+    std::shared_ptr<broker::PartitionView> partition;
     std::vector<broker::ProducerInfo> producers;
     std::size_t topic_index = 0;  // The position of the partition in the response.
     std::size_t partition_index = 0;
@@ -286,7 +286,7 @@ void read_timestamps(const std::shared_ptr<TimestampLookup>& lookup, std::size_t
             producer.last_timestamp = batch->max_timestamp();
         lookup->loop.post([=] { read_timestamps(lookup, index + 1, alive); });
     };
-    lookup->partition->fetch(lookup->producers[index].last_batch_offset, 1, on_fetched);
+    lookup->partition->read(lookup->producers[index].last_batch_offset, 1, false, on_fetched);
 }
 
 ActiveProducer active_producer(const broker::ProducerInfo& info) {
@@ -298,7 +298,7 @@ ActiveProducer active_producer(const broker::ProducerInfo& info) {
 
 void list_producers(const std::shared_ptr<TimestampLookup>& lookup,
                     const std::weak_ptr<const void>& alive) {
-    lookup->partition->list_producers([=](Result<std::vector<broker::ProducerInfo>> producers) {
+    broker::ProducersCallback on_listed = [=](Result<std::vector<broker::ProducerInfo>> producers) {
         PartitionProducers& out = lookup->answer->response.topics[lookup->topic_index]
                                       .partitions[lookup->partition_index];
         if (!producers) {
@@ -309,7 +309,8 @@ void list_producers(const std::shared_ptr<TimestampLookup>& lookup,
         for (const broker::ProducerInfo& info : lookup->producers)
             out.producers.push_back(active_producer(info));
         read_timestamps(lookup, 0, alive);
-    });
+    };
+    lookup->partition->call(&broker::Partition::list_producers, std::move(on_listed));
 }
 
 // Requires ALTER or CLUSTER_ACTION on the cluster, as in Kafka.  A denial is logged only if the
@@ -446,7 +447,7 @@ void handle(const Context& context, DescribeProducersRequest request, Call call)
             if (!seen.emplace(topic.name, index).second) continue;
             PartitionProducers& out = topics.back().partitions.emplace_back();
             out.index = index;
-            broker::Partition* const partition = context.broker.find(topic.name, index);
+            broker::PartitionView* const partition = context.broker.find(topic.name, index);
             if (!answer->asker().may(Operation::kRead, Resource::kTopic, topic.name))
                 out.error = ErrorCode::kTopicAuthorizationFailed;
             else if (partition == nullptr)
@@ -454,7 +455,7 @@ void handle(const Context& context, DescribeProducersRequest request, Call call)
             if (out.error != ErrorCode::kNone) continue;
             list_producers(std::make_shared<TimestampLookup>(
                                TimestampLookup{context.loop,
-                                               partition->shared_from_this(),
+                                               partition->kept(),
                                                {},
                                                topics.size() - 1,
                                                topics.back().partitions.size() - 1,

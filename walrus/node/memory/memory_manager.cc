@@ -67,14 +67,20 @@ MemoryManager::MemoryManager(net::Loop& loop, std::uint64_t configured_bytes,
     : limits_(limits),
       size_(configured_bytes == 0 ? default_memory_budget(limits)
                                   : BudgetSize{configured_bytes, "set by memory_budget"}),
+      // A loan comes back only at the next tick, so the process needs headroom above its budget.
+      max_loan_bytes_(configured_bytes == 0 && !limits.data_bytes && !limits.address_space_bytes
+                          ? size_.bytes / 2
+                          : 0),
       budget_(std::make_shared<net::MemoryBudget>(loop)),
       demand_{.budget_bytes = size_.bytes,
               .ring_size_bytes = ring_size_bytes,
               .read_cache_bytes = read_cache_bytes,
               .has_object_store = has_object_store} {
     apply_plan();
-    if (plan_.read_cache_bytes >= kUsefulReadCacheBytes)
-        read_cache_ = std::make_unique<wal::ReadCache>(plan_.read_cache_bytes);
+    const std::uint64_t max_bytes = max_cache_bytes(plan_.read_cache_bytes);
+    if (max_bytes < kUsefulReadCacheBytes) return;
+    read_cache_ = std::make_unique<wal::ReadCache>(max_bytes);
+    read_cache_->set_limit_bytes(plan_.read_cache_bytes);
 }
 
 void MemoryManager::start() {
@@ -98,13 +104,20 @@ void MemoryManager::tick(std::uint64_t wals) {
     trimmer_->run([step_bytes = size_.bytes / 8] { trim_grown_heap(step_bytes); });
 }
 
+std::uint64_t MemoryManager::max_cache_bytes(std::uint64_t planned_bytes) const {
+    return std::min({planned_bytes + max_loan_bytes_, size_.bytes, demand_.read_cache_bytes});
+}
+
 void MemoryManager::limit_read_cache(std::uint64_t planned_bytes) const {
     const std::uint64_t total_bytes =
         std::min(limits_.physical_bytes, limits_.cgroup_bytes.value_or(UINT64_MAX));
-    read_cache_->set_limit_bytes(std::min(
-        planned_bytes,
-        affordable_cache_bytes(read_cache_->stats().resident_bytes,
-                               read_available_memory().value_or(total_bytes), total_bytes)));
+    const std::uint64_t cache_bytes = read_cache_->stats().resident_bytes;
+    const std::uint64_t process_bytes = std::max(cache_bytes, anonymous_resident_bytes());
+    read_cache_->set_limit_bytes(
+        std::min(borrowing_cache_bytes(planned_bytes, max_cache_bytes(planned_bytes), size_.bytes,
+                                       process_bytes - cache_bytes),
+                 affordable_cache_bytes(cache_bytes, read_available_memory().value_or(total_bytes),
+                                        total_bytes)));
 }
 
 void MemoryManager::apply_plan() {

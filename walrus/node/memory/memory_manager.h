@@ -52,12 +52,15 @@ public:
 
 private:
     void apply_plan();
-    // Limits the read cache to `planned_bytes`, or to less if the host is short of memory.  It runs
-    // on the trimmer's thread.
+    // Returns the most that the read cache may have, including what it borrows.
+    std::uint64_t max_cache_bytes(std::uint64_t planned_bytes) const;
+    // Limits the read cache to `planned_bytes` and what it can borrow, or to less if the host is
+    // short of memory.  It runs on the trimmer's thread.
     void limit_read_cache(std::uint64_t planned_bytes) const;
 
     const MemoryLimits limits_;
     const BudgetSize size_;
+    const std::uint64_t max_loan_bytes_;  // The read cache may exceed its plan by this much.
     const std::shared_ptr<net::MemoryBudget> budget_;
     MemoryDemand demand_;
     MemoryPlan plan_;

@@ -33,7 +33,6 @@ constexpr std::array<KindShare, net::kMemoryKinds> kKindShares = {{
 // Clients get this much before the read cache gets anything.
 constexpr std::uint64_t kClientsOnlyBytes = mebibytes(256);
 constexpr std::uint64_t kRaftRingBytes = mebibytes(9);
-constexpr std::uint64_t kTailCacheBytes = mebibytes(2);
 
 // A WAL keeps 8 idle readers with their read-ahead, and a pool of free buffers for 8 more.
 std::uint64_t wal_read_buffer_bytes(std::uint64_t read_ahead_bytes) {
@@ -48,6 +47,7 @@ FixedMemory size_fixed_memory(std::uint64_t budget_bytes) {
         .follower_lag_bytes = budget_bytes / 8,
         .peer_queue_bytes = std::clamp(budget_bytes / 8, mebibytes(16), mebibytes(64)),
         .compaction_key_bytes = std::min(budget_bytes / 16, mebibytes(128)),
+        .tail_cache_bytes = std::clamp(budget_bytes / 256, mebibytes(2), mebibytes(64)),
         .admin_buffer_bytes = std::min(budget_bytes / 32, mebibytes(256))};
 }
 
@@ -64,7 +64,7 @@ MemoryPlan plan_memory(const MemoryDemand& demand) {
     plan.reservations = {
         {"write_buffers", demand.wals * demand.ring_size_bytes + kRaftRingBytes},
         {"read_buffers",
-         demand.wals * wal_read_buffer_bytes(fixed.read_ahead_bytes) + kTailCacheBytes},
+         demand.wals * wal_read_buffer_bytes(fixed.read_ahead_bytes) + fixed.tail_cache_bytes},
         // The queue to a slow follower refers to the same batches that its leaders keep.
         {"replication", std::max(fixed.follower_lag_bytes, fixed.peer_queue_bytes)},
         {"compaction", fixed.compaction_key_bytes},
@@ -99,6 +99,14 @@ MemoryPlan plan_memory(const MemoryDemand& demand) {
     }
     plan.read_cache_bytes = std::min({plan.read_cache_bytes, spare_bytes, demand.read_cache_bytes});
     return plan;
+}
+
+std::uint64_t borrowing_cache_bytes(std::uint64_t planned_bytes, std::uint64_t max_bytes,
+                                    std::uint64_t budget_bytes,
+                                    std::uint64_t other_resident_bytes) {
+    const std::uint64_t needed_bytes = other_resident_bytes + budget_bytes / 8;
+    const std::uint64_t unused_bytes = budget_bytes - std::min(budget_bytes, needed_bytes);
+    return std::max(planned_bytes, std::min(unused_bytes, max_bytes));
 }
 
 std::uint64_t affordable_cache_bytes(std::uint64_t resident_bytes, std::uint64_t available_bytes,

@@ -16,6 +16,7 @@ struct FixedMemory {
     std::uint64_t follower_lag_bytes = UINT64_MAX;  // Acknowledged batches kept for slow followers.
     std::uint64_t peer_queue_bytes = 64 << 20;      // Unsent bytes for one other broker.
     std::uint64_t compaction_key_bytes = 128 << 20;  // The keys of one compaction pass.
+    std::uint64_t tail_cache_bytes = 64 << 20;  // The newest batches of partitions with consumers.
     std::uint64_t admin_buffer_bytes = 256 << 20;  // Requests and responses of the admin listener.
 };
 FixedMemory size_fixed_memory(std::uint64_t budget_bytes);
@@ -53,6 +54,11 @@ struct MemoryPlan {
     bool is_overcommitted = false;
 };
 MemoryPlan plan_memory(const MemoryDemand& demand);
+
+// Returns the limit of a read cache that borrows what the rest of the process leaves unused of the
+// budget.  It is between the planned size and `max_bytes`.
+std::uint64_t borrowing_cache_bytes(std::uint64_t planned_bytes, std::uint64_t max_bytes,
+                                    std::uint64_t budget_bytes, std::uint64_t other_resident_bytes);
 
 // Returns the size to which a read cache of `resident_bytes` may grow or must shrink, so that an
 // eighth of the host's or the cgroup's `total_bytes` stays available to other programs.

@@ -58,6 +58,25 @@ TEST(MemoryPlanTest, ThreeReadCachesOnOneHostLeaveHeadroomAndYieldToOtherProgram
     EXPECT_EQ(affordable_cache_bytes(each, 400, 8000), each - 600);
 }
 
+TEST(MemoryPlanTest, TheReadCacheBorrowsOnlyWhatTheProcessLeavesUnused) {
+    EXPECT_EQ(borrowing_cache_bytes(100, 500, 800, 50), 500U);
+    EXPECT_EQ(borrowing_cache_bytes(100, 500, 800, 400), 300U);
+    EXPECT_EQ(borrowing_cache_bytes(100, 500, 800, 2000), 100U);
+}
+
+TEST(MemoryManagerTest, OnlyAnAutomaticBudgetBelowAMemoryLimitLendsToTheReadCache) {
+    testing::ManualLoop loop;
+    const auto has_cache = [&](std::uint64_t configured_bytes, const MemoryLimits& limits,
+                               std::uint64_t setting = UINT64_MAX) {
+        return MemoryManager(loop, configured_bytes, kDefaultRingBytes, limits, setting)
+                   .read_cache() != nullptr;
+    };
+    EXPECT_TRUE(has_cache(0, {.physical_bytes = 512 << 20}));
+    EXPECT_FALSE(has_cache(0, {.physical_bytes = 512 << 20}, 0));
+    EXPECT_FALSE(has_cache(256 << 20, {.physical_bytes = 512 << 20}));
+    EXPECT_FALSE(has_cache(0, {.physical_bytes = 1 << 30, .data_bytes = 512 << 20}));
+}
+
 TEST(MemoryManagerTest, ConnectionsAndFurtherWalsLowerTheLimits) {
     testing::ManualLoop loop;
     MemoryManager manager(loop, 512 << 20, kDefaultRingBytes, {.physical_bytes = 1 << 30});

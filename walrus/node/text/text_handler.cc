@@ -168,14 +168,14 @@ void TextService::put(const protocol::TextRequest& request, net::ReplySlot slot)
 }
 
 bool TextService::is_led_elsewhere(std::string_view topic) const {
-    const broker::Partition* partition = broker_.find(topic, 0);
+    const broker::PartitionView* partition = broker_.find(topic, 0);
     if (partition == nullptr) return false;
     const broker::BrokerId leader = partition->info().leader;
     return leader >= 0 && leader != broker_.cluster().self;
 }
 
 std::uint64_t TextService::segment_of(std::string_view topic) const {
-    const broker::Partition* partition = broker_.find(topic, 0);
+    const broker::PartitionView* partition = broker_.find(topic, 0);
     return partition == nullptr ? 1 : current_segment(partition->info());
 }
 

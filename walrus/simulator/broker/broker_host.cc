@@ -98,6 +98,10 @@ Status BrokerHost::start() {
     member_ = *std::move(member);
     settings_.member.forgets_offline_stores = false;
     broker_->start(*member_);
+    std::vector<net::Loop*> loops = settings_.member.shards.loops;
+    loops.insert(loops.begin(), &loop_);
+    for (std::uint32_t index = 0; index < loops.size(); ++index)
+        loop_brokers_.push_back(broker_->attach(loops, index));
     groups_ = std::make_unique<broker::GroupCoordinator>(loop_, random_, broker_->offsets(),
                                                          settings_.groups);
     is_running_ = true;
@@ -148,6 +152,17 @@ const member::PartitionHost* BrokerHost::shard_of(std::string_view partition) {
     if (found == nullptr) return nullptr;
     const std::uint32_t number = member_->shard_of(found->id);
     return number == 0 ? member_.get() : &member_->shard_link(number).host;
+}
+
+void BrokerHost::with_partition(const broker::TopicPartition& place,
+                                std::function<void(broker::Partition*)> work) {
+    const auto route = loop_brokers_.front()->route(place.topic, place.partition);
+    if (!route) return work(nullptr);
+    const auto on_its_loop = [&owner = *loop_brokers_[route->loop], route, work = std::move(work)] {
+        owner.catch_up();
+        work(owner.find(*route));
+    };
+    route->loop == 0 ? on_its_loop() : shard_loops_[route->loop - 1].post(on_its_loop);
 }
 
 void BrokerHost::crash(testing::CrashKind kind) {
@@ -255,6 +270,7 @@ void BrokerHost::destroy_process() {
     ++incarnation_;
     if (broker_ != nullptr) broker_->close();
     groups_.reset();
+    loop_brokers_.clear();
     jobs_.clear();
     member_.reset();
     clear_loops();  // Pending work holds partitions, which refer to the broker.

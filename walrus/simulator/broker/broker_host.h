@@ -82,6 +82,10 @@ public:
     // These require a running process.
     member::ClusterMember& member() { return *member_; }
     broker::ClusterBroker& broker() { return *broker_; }
+    // Reaches a partition as Produce and Fetch do, and calls `work` on the partition's loop.  The
+    // argument is null if there is no such partition.
+    void with_partition(const broker::TopicPartition& place,
+                        std::function<void(broker::Partition*)> work);
     broker::GroupCoordinator& groups() { return *groups_; }
 
 private:
@@ -111,6 +115,7 @@ private:
     std::unique_ptr<net::Transport> transport_;
     std::unique_ptr<broker::ClusterBroker> broker_;
     std::unique_ptr<member::ClusterMember> member_;
+    std::vector<std::unique_ptr<broker::LoopBroker>> loop_brokers_;
     std::unique_ptr<broker::GroupCoordinator> groups_;
     std::map<std::uint64_t, std::function<void()>> jobs_;  // They have not begun yet.
     std::uint64_t last_job_ = 0;

@@ -69,7 +69,8 @@ void ClientConnection::discover() {
         broker_ = asked.member().controller();
         return;
     }
-    const broker::Partition* known = asked.broker().find(partition_->topic, partition_->partition);
+    const broker::PartitionView* known =
+        asked.broker().find(partition_->topic, partition_->partition);
     const broker::BrokerId leader = known == nullptr ? -1 : known->info().leader;
     if (leader > 0) broker_ = static_cast<NodeId>(leader);
 }

@@ -84,17 +84,16 @@ PartitionReader::Response PartitionReader::decode(broker::FetchedBatches fetched
     return {{}, *std::move(range), high_watermark};
 }
 
-void PartitionReader::serve(BrokerHost& host, std::uint64_t from, std::uint64_t max_bytes,
-                            const std::string& rack, const Respond<Response>& respond) const {
-    broker::Partition* partition = host.broker().find(partition_.topic, partition_.partition);
+void PartitionReader::serve(NodeId id, broker::Partition* partition, std::uint64_t from,
+                            std::uint64_t max_bytes, const std::string& rack,
+                            const Respond<Response>& respond) const {
     if (partition == nullptr) return respond({broker::no_topic(partition_.topic)});
     const broker::ReadRoute route =
         rack.empty() ? broker::ReadRoute() : partition->route_read(Offset{from}, rack);
     if (route.preferred_replica >= 0)
         return respond({.preferred_replica = route.preferred_replica});
     const bool is_follower = !rack.empty() && !partition->is_led_here();
-    const auto done = [this, id = host.id(), respond, from,
-                       is_follower](broker::FetchedBatches fetched) {
+    const auto done = [this, id, respond, from, is_follower](broker::FetchedBatches fetched) {
         context_.trace("fetch of {}-{} at offset {} from broker {}: {} bytes, high watermark {}{}",
                        partition_.topic, partition_.partition, from, id, fetched.size_bytes,
                        fetched.high_watermark.value,
@@ -123,7 +122,9 @@ void PartitionReader::fetch() {
     connection_.request<Response>(
         [this, from = position_, max_bytes, rack = rack_](BrokerHost& host,
                                                           const Respond<Response>& respond) {
-            serve(host, from, max_bytes, rack, respond);
+            host.with_partition(partition_, [=, this, id = host.id()](broker::Partition* found) {
+                serve(id, found, from, max_bytes, rack, respond);
+            });
         },
         [this, rewinds = rewinds_](const std::optional<Response>& response) {
             context_.after_ms(rewinds == rewinds_ ? on_response(response) : 0, [this] { fetch(); });

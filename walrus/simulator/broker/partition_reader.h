@@ -52,8 +52,8 @@ private:
 
     static Response decode(broker::FetchedBatches fetched, std::uint64_t from);
     void fetch();
-    // Serves a fetch on `host`, as the Fetch handler does for a consumer in `rack`.
-    void serve(BrokerHost& host, std::uint64_t from, std::uint64_t max_bytes,
+    // Serves a fetch on broker `id`, as the Fetch handler does for a consumer in `rack`.
+    void serve(NodeId id, broker::Partition* partition, std::uint64_t from, std::uint64_t max_bytes,
                const std::string& rack, const Respond<Response>& respond) const;
     // Passes the response to the consumer.  Returns the delay before the next fetch.
     std::uint64_t on_response(const std::optional<Response>& response);

@@ -10,9 +10,9 @@ namespace {
 
 using broker::AppendResult;
 
-void serve_produce(BrokerHost& host, const broker::TopicPartition& place, const std::string& batch,
-                   bool adds_partition, const Respond<AppendResult>& respond) {
-    broker::Partition* const partition = host.broker().find(place.topic, place.partition);
+void serve_produce(broker::Partition* partition, const broker::TopicPartition& place,
+                   const std::string& batch, bool adds_partition,
+                   const Respond<AppendResult>& respond) {
     if (partition == nullptr) return respond({.status = broker::no_topic(place.topic)});
     // The broker calls back exactly once, at the latest when it is closed.
     const auto on_result = [](void* context, const AppendResult& result) {
@@ -65,7 +65,10 @@ void PartitionWriter::send_window() {
         connection_.request<AppendResult>(
             [this, bytes = queue_[i].bytes, adds = adds_partition_](BrokerHost& host,
                                                                     const auto& respond) {
-                serve_produce(host, partition_, bytes, adds, respond);
+                host.with_partition(partition_,
+                                    [this, bytes, adds, respond](broker::Partition* found) {
+                                        serve_produce(found, partition_, bytes, adds, respond);
+                                    });
             },
             [this, i](std::optional<AppendResult> result) {
                 queue_[i].result = std::move(result);

@@ -129,7 +129,7 @@ void QueueWorkload::send_request(Member& member) {
         [request, index, closed = member.closed_connection](BrokerHost& host,
                                                             const Respond<Response>& respond) {
             const auto leadership = [&host, index] {
-                const broker::Partition* const found = host.broker().find(kQueueTopic, index);
+                const broker::PartitionView* const found = host.broker().find(kQueueTopic, index);
                 return Leadership(host.id(), host.incarnation(),
                                   found == nullptr ? -1 : found->info().leader_epoch);
             };

@@ -20,6 +20,7 @@ constexpr std::size_t kKeptPartitions = 1024;
 // response, well before the client's request timeout would close the connection.
 constexpr std::uint64_t kMemoryWaitMs = 5'000;
 constexpr std::uint64_t kRecheckMs = 2'000;
+constexpr std::uint64_t kBacklogResponseBytes = 2 << 20;
 
 // Adds an empty batch for a partition in which only a gap was found.
 void report_gap(FetchEntry& entry) {
@@ -109,6 +110,10 @@ void FetchHandler::start() {
             fetch_.unread.push_back(entry);
         }
     }
+    // The limits of a client with small responses apply in its own order, as with Kafka.
+    const bool was_far_behind =
+        fetch_.memory.has_lag() &&
+        (fetch_.flags.is_out_of_memory || fetch_.bytes.found >= kBacklogResponseBytes);
     // A client that wants nothing waits all the same when there is nothing.
     fetch_.bytes = {
         .left = max_bytes,
@@ -121,6 +126,8 @@ void FetchHandler::start() {
     fetch_.deadline_ms =
         now_ms + std::min(not_negative(request.max_wait_ms), options.max_fetch_wait_ms);
     fetch_.memory.begin(history_);
+    fetch_.turns.begin(was_far_behind ? std::min(max_bytes, fetch_.memory.growth_limit_bytes())
+                                      : 0);
     stage_ = Stage::kReading;
 }
 

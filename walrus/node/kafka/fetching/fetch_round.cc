@@ -10,7 +10,7 @@ using namespace protocol::kafka;
 
 namespace {
 
-constexpr std::ptrdiff_t kPartitionsPerRound = 512;
+constexpr std::size_t kPartitionsPerRound = 512;
 constexpr std::uint64_t kBytesPerCall = 4 << 20;
 
 // Kafka's replica id for debugging tools.  Such a fetch returns the batches as they are stored.
@@ -109,7 +109,9 @@ bool FetchRound::start() {
     if (service_.guard != nullptr) service_.guard->catch_up();
     std::size_t loops_left = affordable_loops();
     std::deque<FetchEntry*>& unread = fetch_.unread;
-    const auto end = unread.begin() + std::min(std::ssize(unread), kPartitionsPerRound);
+    const std::size_t count = wants_records_ ? fetch_.turns.choose(unread) : unread.size();
+    const auto end =
+        unread.begin() + static_cast<std::ptrdiff_t>(std::min(count, kPartitionsPerRound));
     auto postponed_end = unread.begin();
     for (auto at = unread.begin(); at != end; ++at)
         if (!add_read(**at, loops_left)) *postponed_end++ = *at;
@@ -184,7 +186,8 @@ bool FetchRound::add_read(FetchEntry& entry, std::size_t& loops_left) {
         {.ticket = entry.ticket,
          .route = *route,
          .from = entry.next,
-         .max_bytes = is_in_gap ? kGapReadBytes : room_for(entry),
+         .max_bytes =
+             is_in_gap ? kGapReadBytes : std::min(room_for(entry), fetch_.turns.turn_bytes()),
          .leader_epoch = entry.asked.current_leader_epoch,
          .may_leader_redirect =
              !entry.stays_with_leader && wire_offset(entry.next) == entry.asked.fetch_offset});
@@ -305,6 +308,7 @@ bool FetchRound::take_records(FetchEntry& entry, PartitionRead& read) {
         return false;
     }
     entry.next = batches.end;
+    fetch_.turns.note_turn(entry, batches.last_timestamp_ms);
     fetch_.call.charge_fetch(batches.size_bytes);
     bytes.found += batches.size_bytes;
     bytes.ready += batches.size_bytes;

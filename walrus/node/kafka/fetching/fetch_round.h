@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "walrus/node/kafka/context.h"
+#include "walrus/node/kafka/fetching/backlog_turns.h"
 #include "walrus/node/kafka/fetching/fetch_session.h"
 #include "walrus/node/kafka/fetching/redirections.h"
 #include "walrus/node/kafka/fetching/shard_reads.h"
@@ -46,6 +47,7 @@ struct FetchProgress {
     Call call;
     protocol::kafka::FetchRequest request;
     FetchMemory memory;
+    BacklogTurns turns;
     ByteCounts bytes;
     Flags flags;
     std::uint64_t deadline_ms = 0;
@@ -82,11 +84,11 @@ private:
     // Returns the round's call to a loop, and creates it if necessary.
     ReadCall& call_to(std::uint32_t loop);
     void send_calls();
-    // Adds the partition to the call for its loop, or fails it.
     // Returns the number of loops that may read in this round.
     std::size_t affordable_loops();
     std::variant<broker::PartitionRoute, ErrorCode> route_of(FetchEntry& entry);
-    // Returns false if the partition has to wait for a later round.
+    // Adds the partition to the call for its loop, or fails it.  Returns false if the partition has
+    // to wait for a later round.
     bool add_read(FetchEntry& entry, std::size_t& loops_left);
     // Divides the bytes of the round among the calls.
     void share_bytes();

@@ -36,6 +36,8 @@ struct FetchEntry {
     FetchPart found = {};         // It keeps its offsets from one fetch to the next.
     Offset next = {};             // This is where the next read starts.
     std::uint64_t gap_bytes = 0;  // The cost of this fetch's reads that found no record.
+    std::uint64_t last_turn = 0;  // These two belong to BacklogTurns.
+    std::int64_t timestamp_ms = 0;
     std::optional<std::uint32_t> watching_loop = {};
     bool is_listed = false;
     bool is_at_end = false;    // The last read reached the end, and left a watch.

@@ -115,15 +115,15 @@ std::size_t ShardReads::read_next(const std::shared_ptr<ReadCall>& call) {
 
 bool ShardReads::report_offsets(ReadCall& call, broker::Partition& partition) {
     PartitionRead& read = call.reads[call.next];
-    const broker::PartitionInfo info = partition.info();
+    const broker::ReadableOffsets offsets = partition.readable_offsets();
     // A follower may report the end of the partition only after checking that it is current.
-    if (read.from < info.log_start_offset || read.from > info.high_watermark ||
-        (!read.is_leader && read.from == info.high_watermark))
+    if (read.from < offsets.log_start || read.from > offsets.high_watermark ||
+        (!read.is_leader && read.from == offsets.high_watermark))
         return false;
-    read.batches.log_start_offset = info.log_start_offset;
-    read.batches.high_watermark = info.high_watermark;
-    read.batches.last_stable_offset = info.last_stable_offset;
-    watch(call, read, info.high_watermark);
+    read.batches.log_start_offset = offsets.log_start;
+    read.batches.high_watermark = offsets.high_watermark;
+    read.batches.last_stable_offset = offsets.stable;
+    watch(call, read, offsets.high_watermark);
     return true;
 }
 

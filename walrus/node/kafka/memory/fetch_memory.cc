@@ -17,7 +17,7 @@ constexpr std::uint64_t kMaxProbeBytes = 256 << 10;
 constexpr std::uint8_t kTailResponses = 8;
 // A read's buffer can be far larger than its records.  A response keeps this many such buffers
 // alive, and then copies the records unless they fill a good part of their buffer.
-constexpr std::size_t kMaxOwners = 16;
+constexpr std::size_t kMaxBuffers = 16;
 constexpr std::uint64_t kFillsBufferBytes = 128 << 10;
 
 // Estimates the memory that the owner of `batches` keeps alive.  Large pieces lie in the WAL's read
@@ -44,7 +44,7 @@ std::uint64_t estimate_pinned_bytes(const broker::FetchedBatches& batches, Bytes
 }  // namespace
 
 std::uint64_t surplus_bytes(const broker::FetchedBatches& batches, Bytes read_cache) {
-    if (batches.owner_bytes > 0) return 0;  // The owner is exact, or belongs to a bounded cache.
+    if (batches.is_copy || batches.pages.cache != nullptr) return 0;  // A cache is bounded.
     return std::max(estimate_pinned_bytes(batches, read_cache), batches.size_bytes) -
            batches.size_bytes;
 }
@@ -55,7 +55,8 @@ void copy_out_of_buffers(broker::FetchedBatches& batches) {
     for (const Bytes piece : batches.pieces) *copy += as_text(piece);
     batches.pieces = {as_bytes(*copy)};
     batches.owner = std::move(copy);
-    batches.owner_bytes = batches.size_bytes;
+    batches.is_copy = true;
+    batches.pages = {};
 }
 
 FetchMemory::FetchMemory(const std::shared_ptr<net::MemoryBudget>& budget,
@@ -70,7 +71,8 @@ FetchMemory::FetchMemory(const std::shared_ptr<net::MemoryBudget>& budget,
 void FetchMemory::begin(FetchHistory& history) {
     history_ = &history;
     record_bytes_ = 0;
-    owners_.clear();
+    buffers_ = 0;
+    cached_.clear();
     is_probing_ = has_lag_ = false;
     const bool is_at_tail = history.tail_responses_left > 0;
     held_.reset(is_at_tail ? MemoryKind::kTailFetches : MemoryKind::kCatchUpFetches, 0);
@@ -128,21 +130,40 @@ bool FetchMemory::admit(std::uint64_t size_bytes, bool reaches_end) {
 void FetchMemory::hold(broker::FetchedBatches& batches) {
     const std::uint64_t size_bytes = batches.size_bytes;
     record_bytes_ += size_bytes;
-    if (batches.owner_bytes == size_bytes) return held_.resize(held_.bytes() + size_bytes);
-    const bool is_shared = batches.owner_bytes > 0;
-    if (is_shared && std::ranges::find(owners_, batches.owner.get()) != owners_.end()) return;
-    const std::uint64_t pinned_bytes =
-        is_shared ? batches.owner_bytes : estimate_pinned_bytes(batches, read_cache_);
+    if (batches.is_copy) return held_.resize(held_.bytes() + size_bytes);
+    if (batches.pages.cache != nullptr) return hold_cached(batches);
+    const std::uint64_t pinned_bytes = estimate_pinned_bytes(batches, read_cache_);
+    const bool has_many_buffers = buffers_ >= kMaxBuffers && size_bytes < kFillsBufferBytes;
+    if (copy_if_wasteful(batches, pinned_bytes, has_many_buffers)) return;
+    ++buffers_;
+    held_.resize(held_.bytes() + std::max(size_bytes, pinned_bytes));
+}
+
+// The pages of one cache are counted as one range, from the oldest to the newest.
+void FetchMemory::hold_cached(broker::FetchedBatches& batches) {
+    const broker::CachedPages pages = batches.pages;
+    const auto known = std::ranges::find(cached_, pages.cache, &broker::CachedPages::cache);
+    const broker::CachedPages before =
+        known == cached_.end() ? broker::CachedPages{pages.cache, pages.begin, pages.begin}
+                               : *known;
+    const broker::CachedPages after{pages.cache, std::min(before.begin, pages.begin),
+                                    std::max(before.end, pages.end)};
+    const std::uint64_t added_bytes = (after.end - after.begin) - (before.end - before.begin);
+    if (copy_if_wasteful(batches, added_bytes, false)) return;
+    (known == cached_.end() ? cached_.emplace_back() : *known) = after;
+    held_.resize(held_.bytes() + added_bytes);
+}
+
+bool FetchMemory::copy_if_wasteful(broker::FetchedBatches& batches, std::uint64_t pinned_bytes,
+                                   bool has_many_buffers) {
     const bool is_scarce =
         budget_.used_bytes(held_.kind()) + pinned_bytes > budget_.limit_bytes(held_.kind()) / 4;
-    const bool has_many_owners = owners_.size() == kMaxOwners;
-    if ((is_scarce || (has_many_owners && size_bytes < kFillsBufferBytes)) &&
-        pinned_bytes > size_bytes + size_bytes / 4) {
-        copy_out_of_buffers(batches);
-        return held_.resize(held_.bytes() + size_bytes);
-    }
-    if (!has_many_owners) owners_.push_back(is_shared ? batches.owner.get() : nullptr);
-    held_.resize(held_.bytes() + std::max(size_bytes, pinned_bytes));
+    if ((!is_scarce && !has_many_buffers) ||
+        pinned_bytes <= batches.size_bytes + batches.size_bytes / 4)
+        return false;
+    copy_out_of_buffers(batches);
+    held_.resize(held_.bytes() + batches.size_bytes);
+    return true;
 }
 
 void FetchMemory::end_round() {

@@ -52,10 +52,12 @@ public:
     // Enlarges the reservation towards `wanted_bytes` if memory is plentiful.  Returns how many
     // bytes may be read, which is at least 1.
     std::uint64_t widen_read(std::uint64_t wanted_bytes);
+    // Returns the size to which the response may grow, given what other responses hold.
+    std::uint64_t growth_limit_bytes() const;
     bool is_empty() const { return record_bytes_ == 0; }
     // Returns false if the result of a read is too large for a probe and must be discarded.
     bool admit(std::uint64_t size_bytes, bool reaches_end);
-    // Counts batches that join the response, and counts a shared owner only once.  Batches that
+    // Counts batches that join the response, and counts a cached page only once.  Batches that
     // keep much more than their size alive are copied if memory is scarce or there are many.
     void hold(broker::FetchedBatches& batches);
     // Releases the reservation of a read.
@@ -63,6 +65,7 @@ public:
 
     // Notes that a partition has records that the response will not contain.
     void note_lag() { has_lag_ = true; }
+    bool has_lag() const { return has_lag_; }
     // Notes that all partitions have been read, and leaves the queue.
     void end_round();
     // Returns true if the response holds memory for which other consumers are waiting.
@@ -75,16 +78,19 @@ public:
     void cancel();
 
 private:
-    // Returns the size to which the response may grow, given what other responses hold.
-    std::uint64_t growth_limit_bytes() const;
+    void hold_cached(broker::FetchedBatches& batches);
+    // Copies and counts the batches if keeping `pinned_bytes` alive for them is too costly.
+    bool copy_if_wasteful(broker::FetchedBatches& batches, std::uint64_t pinned_bytes,
+                          bool has_many_buffers);
 
     const std::shared_ptr<net::MemoryBudget> shared_budget_;
     const net::MemoryBudget& budget_;
     const Bytes read_cache_;
     net::MemoryClaim claim_;
     net::MemoryLease reading_;
-    net::MemoryLease held_;            // Its kind is that of the response.
-    std::vector<const void*> owners_;  // The counted owners.  An unshared one appears as null.
+    net::MemoryLease held_;    // Its kind is that of the response.
+    std::size_t buffers_ = 0;  // The number of read buffers that the response keeps alive.
+    std::vector<broker::CachedPages> cached_;  // The counted pages of each shard's cache.
     FetchHistory* history_ = nullptr;
     std::uint64_t record_bytes_ = 0;
     bool is_probing_ = false;

@@ -156,7 +156,7 @@ TEST_F(KafkaMemoryTest, ReadsThatShareABufferAreCountedOnceAndCopiedOnlyIfMemory
             read.pieces = {records};
             read.size_bytes = kReadBytes;
             read.owner = buffer;
-            read.owner_bytes = buffer->size();
+            read.pages = {buffer.get(), 0, buffer->size()};
             response.hold(read);
             ASSERT_EQ(read.owner != buffer, is_scarce);
             ASSERT_EQ(as_text(read.pieces.at(0)), as_text(records));
@@ -164,6 +164,25 @@ TEST_F(KafkaMemoryTest, ReadsThatShareABufferAreCountedOnceAndCopiedOnlyIfMemory
         EXPECT_EQ(memory->used_bytes(MemoryKind::kCatchUpFetches),
                   is_scarce ? 100 * kReadBytes : buffer->size());
     }
+}
+
+TEST_F(KafkaMemoryTest, AResponseCountsTheRangeOfPagesThatItUsesInEachCache) {
+    memory->set_limit(MemoryKind::kCatchUpFetches, 1 << 20);
+    FetchHistory history;
+    FetchMemory response(memory, [] {});
+    response.begin(history);
+    const auto hold = [&](broker::CachedPages pages) {
+        broker::FetchedBatches read;
+        read.size_bytes = 1;
+        read.pages = pages;
+        response.hold(read);
+        return memory->used_bytes(MemoryKind::kCatchUpFetches);
+    };
+    const std::array<int, 2> caches = {};
+    EXPECT_EQ(hold({&caches.front(), 500, 600}), 100U);
+    EXPECT_EQ(hold({&caches.front(), 300, 400}), 300U);
+    EXPECT_EQ(hold({&caches.front(), 400, 700}), 400U);
+    EXPECT_EQ(hold({&caches.back(), 400, 500}), 500U);
 }
 
 }  // namespace

@@ -5,15 +5,9 @@
 #include <cstdint>
 #include <optional>
 
-#include "walrus/base/strong.h"
+#include "walrus/broker/types.h"
 
 namespace walrus::broker {
-
-struct ReadableOffsets {
-    Offset high_watermark = {};
-    std::optional<Offset> stable = {};  // Only a leader that has loaded its producers knows it.
-    std::uint64_t open_bytes = 0;       // The size of this broker's replica of the open segment.
-};
 
 // One thread stores, and any thread loads.  The order of the accesses keeps a loaded last stable
 // offset at or below the loaded high watermark.
@@ -24,11 +18,12 @@ public:
         high_watermark_.store(offsets.high_watermark.value, std::memory_order_relaxed);
         stable_.store(offsets.stable ? offsets.stable->value : kUnknown, std::memory_order_release);
     }
+    // The log start offset is not set, because the metadata has it.
     ReadableOffsets load() const {
         const std::uint64_t stable = stable_.load(std::memory_order_acquire);
-        return {Offset{high_watermark_.load(std::memory_order_relaxed)},
-                stable == kUnknown ? std::nullopt : std::optional(Offset{stable}),
-                open_bytes_.load(std::memory_order_relaxed)};
+        return {.high_watermark = Offset{high_watermark_.load(std::memory_order_relaxed)},
+                .stable = stable == kUnknown ? std::nullopt : std::optional(Offset{stable}),
+                .open_bytes = open_bytes_.load(std::memory_order_relaxed)};
     }
 
 private:
