@@ -231,26 +231,27 @@ void SharePartition::write_dead_records() {
         return;
     }
     // Records that die during the write are left for the next one.
-    const auto on_written = while_open([this, records](const Result<Offset>& end) {
-        if (!end) {
-            ++context_.counters.dead_letter_failures;
-            context_.warn(fmt::format(
-                "cannot write the dead letters of share group '{}' to the topic '{}': {}; the "
-                "broker tries again, and the group stalls once its limit of record locks is "
-                "reached",
-                group_, config_.dead_letter_topic, end.error().message));
-            return context_.core.later(while_open([this] { write_dead_records(); }),
-                                       kShareFailurePauseMs);
-        }
-        const std::uint64_t before = window_.dead_count();
-        for (const DeadRecords& dead : records)
-            window_.finish_dead(dead.from, std::min(dead.end, *end));
-        if (!config_.dead_letter_topic.empty())
-            context_.counters.dead_letters += before - window_.dead_count();
-        is_writing_dead_records_ = false;
-        changed();
-    });
-    if (config_.dead_letter_topic.empty()) return on_written(Result<Offset>(records.back().end));
+    const std::function<void(const Result<Offset>&)> on_written =
+        while_open([this, records](const Result<Offset>& end) {
+            if (!end) {
+                ++context_.counters.dead_letter_failures;
+                context_.warn(fmt::format(
+                    "cannot write the dead letters of share group '{}' to the topic '{}': {}; the "
+                    "broker tries again, and the group stalls once its limit of record locks is "
+                    "reached",
+                    group_, config_.dead_letter_topic, end.error().message));
+                return context_.core.later(while_open([this] { write_dead_records(); }),
+                                           kShareFailurePauseMs);
+            }
+            const std::uint64_t before = window_.dead_count();
+            for (const DeadRecords& dead : records)
+                window_.finish_dead(dead.from, std::min(dead.end, *end));
+            if (!config_.dead_letter_topic.empty())
+                context_.counters.dead_letters += before - window_.dead_count();
+            is_writing_dead_records_ = false;
+            changed();
+        });
+    if (config_.dead_letter_topic.empty()) return on_written(records.back().end);
     write_dead_letters(context_, {group_, config_, partition_, std::move(records)}, on_written);
 }
 
