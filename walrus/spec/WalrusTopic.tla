@@ -39,7 +39,7 @@ Init ==
   /\ asked = cursor
 
 (***************************************************************************)
-(* Segments.                                 cluster/metadata/apply_segments.cc     *)
+(* Segments.                                 cluster/metadata/apply/apply_segments.cc *)
 (***************************************************************************)
 Seen(segment) == [sealed |-> segment.sealed, log |-> segment.log]
 
@@ -71,7 +71,7 @@ OpenNext ==
   /\ UNCHANGED <<cursor, asked>>
 
 (***************************************************************************)
-(* Consumers.                                 cluster/metadata/apply_cursors.cc     *)
+(* Consumers.                                 cluster/metadata/apply/apply_cursors.cc *)
 (***************************************************************************)
 
 \* The owner reads its next record, and asks for the cursor to be moved behind it.

@@ -1,9 +1,9 @@
 set(cluster_metadata_sources
-  apply_cursors.cc apply_nodes.cc apply_notes.cc apply_segments.cc apply_topics.cc cluster_state.cc
-  reassignment.cc segment_list.cc
-  cluster_version.cc command_codec.cc dedup_table.cc metadata.cc placement.cc snapshot_codec.cc
-  state_check.cc group_index.cc note_budget.cc racks.cc partial_state.cc apply_remote.cc
-  remote_log.cc share_state.cc)
+  apply/apply_cursors.cc apply/apply_nodes.cc apply/apply_notes.cc apply/apply_segments.cc
+  apply/apply_topics.cc cluster_state.cc reassignment.cc segment_list.cc cluster_version.cc
+  command_codec.cc dedup_table.cc metadata.cc placement.cc snapshot_codec.cc state_check.cc
+  group_index.cc note_budget.cc racks.cc partial_state.cc apply/apply_remote.cc remote_log.cc
+  share_state.cc)
 
 walrus_room(cluster_metadata
   HEADERS leader_rotation.h reassignment.h segment_list.h sparse_segment.h
@@ -17,7 +17,7 @@ walrus_room(cluster_metadata
           group_offsets_test.cc note_budget_test.cc snapshot_codec_test.cc remote_log_test.cc
   TEST_DEPS walrus::testing
   BENCHES remote_log_bench.cc snapshot_bench.cc
-  FUZZERS apply_fuzz.cc
+  FUZZERS apply/apply_fuzz.cc
 )
 
 # For the copy of the cluster that has its known bugs.

@@ -1,6 +1,6 @@
 #include "walrus/cluster/metadata/cluster_state.h"
 
-#include "walrus/cluster/metadata/apply.h"
+#include "walrus/cluster/metadata/apply/apply.h"
 #include "walrus/cluster/metadata/command_codec.h"
 #include "walrus/cluster/metadata/mutants.h"
 #include "walrus/cluster/metadata/snapshot_codec.h"

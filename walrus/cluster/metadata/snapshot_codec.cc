@@ -1,6 +1,6 @@
 #include "walrus/cluster/metadata/snapshot_codec.h"
 
-#include "walrus/cluster/metadata/apply.h"
+#include "walrus/cluster/metadata/apply/apply.h"
 #include "walrus/cluster/metadata/metadata_fields.h"
 #include "walrus/cluster/metadata/note_budget.h"
 #include "walrus/cluster/metadata/racks.h"

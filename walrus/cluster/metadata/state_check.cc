@@ -3,7 +3,7 @@
 #include <string>
 #include <unordered_map>
 
-#include "walrus/cluster/metadata/apply.h"
+#include "walrus/cluster/metadata/apply/apply.h"
 
 namespace walrus::cluster {
 namespace {

@@ -1,10 +1,11 @@
 add_library(walrus_broker_simulator STATIC EXCLUDE_FROM_ALL
   broker_cluster.cc broker_host.cc broker_simulation.cc client_connection.cc fault_injector.cc
-  peer_network.cc process_loop.cc sim_context.cc version_checker.cc
-  checked_partition.cc compaction_workload.cc group_checker.cc group_member.cc group_workload.cc
-  partition_reader.cc partition_writer.cc record_checker.cc transaction_checker.cc
-  transaction_workload.cc transactional_producer.cc expiry_checker.cc expiry_workload.cc
-  gray_failure.cc progress_workload.cc uplink.cc bucket_checker.cc queue_workload.cc)
+  peer_network.cc process_loop.cc sim_context.cc checkers/version_checker.cc checked_partition.cc
+  compaction_workload.cc checkers/group_checker.cc group_member.cc group_workload.cc
+  partition_reader.cc partition_writer.cc checkers/record_checker.cc
+  checkers/transaction_checker.cc transaction_workload.cc transactional_producer.cc
+  checkers/expiry_checker.cc expiry_workload.cc gray_failure.cc progress_workload.cc uplink.cc
+  checkers/bucket_checker.cc queue_workload.cc)
 walrus_target(walrus_broker_simulator COLD)
 target_link_libraries(walrus_broker_simulator PUBLIC walrus::broker walrus::testing fmt::fmt)
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "walrus/simulator/broker/broker_host.h"
-#include "walrus/simulator/broker/version_checker.h"
+#include "walrus/simulator/broker/checkers/version_checker.h"
 
 namespace walrus::broker_sim {
 

@@ -3,7 +3,7 @@
 #include <memory>
 
 #include "walrus/base/log.h"
-#include "walrus/simulator/broker/bucket_checker.h"
+#include "walrus/simulator/broker/checkers/bucket_checker.h"
 #include "walrus/simulator/broker/compaction_workload.h"
 #include "walrus/simulator/broker/expiry_workload.h"
 #include "walrus/simulator/broker/fault_injector.h"

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "walrus/simulator/broker/bucket_checker.h"
+#include "walrus/simulator/broker/checkers/bucket_checker.h"
 
 namespace walrus::broker_sim {
 

@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "walrus/simulator/broker/record_checker.h"
+#include "walrus/simulator/broker/checkers/record_checker.h"
 
 namespace walrus::broker_sim {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "walrus/simulator/broker/expiry_checker.h"
+#include "walrus/simulator/broker/checkers/expiry_checker.h"
 #include "walrus/simulator/broker/group_member.h"
 #include "walrus/simulator/broker/partition_writer.h"
 

@@ -4,7 +4,7 @@
 #include <optional>
 #include <string>
 
-#include "walrus/simulator/broker/group_checker.h"
+#include "walrus/simulator/broker/checkers/group_checker.h"
 
 namespace walrus::broker_sim {
 

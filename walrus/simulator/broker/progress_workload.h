@@ -4,7 +4,7 @@
 #include <deque>
 #include <string>
 
-#include "walrus/simulator/broker/record_checker.h"
+#include "walrus/simulator/broker/checkers/record_checker.h"
 #include "walrus/simulator/broker/workload.h"
 
 namespace walrus::broker_sim {

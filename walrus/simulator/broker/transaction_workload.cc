@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "walrus/simulator/broker/bucket_checker.h"
+#include "walrus/simulator/broker/checkers/bucket_checker.h"
 #include "walrus/simulator/broker/compaction_workload.h"
 
 namespace walrus::broker_sim {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "walrus/simulator/broker/checked_partition.h"
-#include "walrus/simulator/broker/transaction_checker.h"
+#include "walrus/simulator/broker/checkers/transaction_checker.h"
 
 namespace walrus::broker_sim {
 

@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "walrus/base/text.h"
-#include "walrus/cluster/metadata/apply.h"
+#include "walrus/cluster/metadata/apply/apply.h"
 #include "walrus/cluster/metadata/placement.h"
 #include "walrus/cluster/metadata/reassignment.h"
 #include "walrus/cluster/metadata/segment_list.h"

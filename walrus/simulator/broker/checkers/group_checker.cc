@@ -1,4 +1,4 @@
-#include "walrus/simulator/broker/group_checker.h"
+#include "walrus/simulator/broker/checkers/group_checker.h"
 
 #include <fmt/ranges.h>
 

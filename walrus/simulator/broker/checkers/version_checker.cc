@@ -1,4 +1,4 @@
-#include "walrus/simulator/broker/version_checker.h"
+#include "walrus/simulator/broker/checkers/version_checker.h"
 
 #include <algorithm>
 #include <array>

@@ -1,7 +1,7 @@
 // Nodes and producer ids.
 #include <limits>
 
-#include "walrus/cluster/metadata/apply.h"
+#include "walrus/cluster/metadata/apply/apply.h"
 #include "walrus/cluster/metadata/mutants.h"
 
 namespace walrus::cluster {

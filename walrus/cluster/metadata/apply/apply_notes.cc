@@ -1,7 +1,7 @@
 // Texts that the cluster keeps for those who understand them.
 #include <algorithm>
 
-#include "walrus/cluster/metadata/apply.h"
+#include "walrus/cluster/metadata/apply/apply.h"
 #include "walrus/cluster/metadata/note_budget.h"
 #include "walrus/cluster/metadata/racks.h"
 

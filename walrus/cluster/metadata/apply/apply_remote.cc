@@ -3,7 +3,7 @@
 #include <iterator>
 #include <utility>
 
-#include "walrus/cluster/metadata/apply.h"
+#include "walrus/cluster/metadata/apply/apply.h"
 
 namespace walrus::cluster {
 namespace {

@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "walrus/broker/transactions/transaction_types.h"
-#include "walrus/simulator/broker/record_checker.h"
+#include "walrus/simulator/broker/checkers/record_checker.h"
 
 namespace walrus::broker_sim {
 

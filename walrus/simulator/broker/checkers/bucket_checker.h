@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "walrus/broker/remote/bucket.h"
-#include "walrus/simulator/broker/transaction_checker.h"
+#include "walrus/simulator/broker/checkers/transaction_checker.h"
 #include "walrus/testing/memory_object_store.h"
 
 namespace walrus::broker_sim {

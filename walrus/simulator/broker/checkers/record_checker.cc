@@ -1,4 +1,4 @@
-#include "walrus/simulator/broker/record_checker.h"
+#include "walrus/simulator/broker/checkers/record_checker.h"
 
 #include <algorithm>
 #include <set>

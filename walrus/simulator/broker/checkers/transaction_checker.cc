@@ -1,4 +1,4 @@
-#include "walrus/simulator/broker/transaction_checker.h"
+#include "walrus/simulator/broker/checkers/transaction_checker.h"
 
 namespace walrus::broker_sim {
 

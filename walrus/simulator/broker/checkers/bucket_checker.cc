@@ -1,4 +1,4 @@
-#include "walrus/simulator/broker/bucket_checker.h"
+#include "walrus/simulator/broker/checkers/bucket_checker.h"
 
 #include <utility>
 

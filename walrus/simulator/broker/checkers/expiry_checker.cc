@@ -1,4 +1,4 @@
-#include "walrus/simulator/broker/expiry_checker.h"
+#include "walrus/simulator/broker/checkers/expiry_checker.h"
 
 #include <algorithm>
 #include <utility>

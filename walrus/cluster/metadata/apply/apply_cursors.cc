@@ -1,7 +1,7 @@
 // Cursors: one owner at a time; but for a group's, never backwards and never beyond what exists.
 #include <algorithm>
 
-#include "walrus/cluster/metadata/apply.h"
+#include "walrus/cluster/metadata/apply/apply.h"
 #include "walrus/cluster/metadata/mutants.h"
 
 namespace walrus::cluster {
