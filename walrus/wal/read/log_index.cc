@@ -53,6 +53,7 @@ void follow(const IndexEntry* entry, std::uint64_t bytes, const Next& next, Stre
              entry = next())
             end = entry->end();
         stretch.end = end;
+        stretch.has_one_record = entry != nullptr && entry->offset == stretch.offset + 1;
         held += end - stretch.lsn;
         if (held >= bytes || out.size() >= kMostStretches) return;
     }

@@ -37,7 +37,8 @@ struct IndexEntry {
 struct Stretch {
     Offset offset;  // Of the frame at `lsn`.
     Lsn lsn;
-    std::optional<Lsn> end;  // None: not known.
+    std::optional<Lsn> end;       // None: not known.
+    bool has_one_record = false;  // It is false if that is not known.
 };
 
 // Where a topic goes on, stretch by stretch, in one file.

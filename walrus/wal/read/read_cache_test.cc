@@ -149,14 +149,15 @@ TEST_F(ReadCacheTest, ACacheThatIsTooSmallDoesNotMultiplyTheReads) {
     EXPECT_LT(cache().stats().disk_read_bytes, 110 * kMebibyte);
 }
 
-TEST_F(ReadCacheTest, ShortReadsOfLargeRecordsReadNothingThatTheyDoNotReturn) {
+// Each read returns one record.  Only near the end of a file does it load a second one.
+TEST_F(ReadCacheTest, AShortReadDoesNotLoadARecordThatTheIndexShowsToBeTooLarge) {
     append(48 * kMebibyte);
     reopen();
     const std::uint64_t before = cache().stats().disk_read_bytes;
     std::uint64_t returned_bytes = 0;
     for (std::uint64_t offset = 0; offset < end(); offset += 4)
         returned_bytes += log().read_at("0", Offset{offset}, 100'000)->data_bytes();
-    EXPECT_LT(cache().stats().disk_read_bytes - before, returned_bytes * 5 / 4);
+    EXPECT_LT(cache().stats().disk_read_bytes - before, returned_bytes * 3 / 2);
 }
 
 TEST_F(ReadCacheTest, TheCacheGrowsWhenItMissesHoweverSlowNewMemoryIs) {

@@ -1,19 +1,10 @@
 #include "walrus/wal/read/topic_reader.h"
 
+#include <algorithm>
+
 #include "walrus/base/crc32c.h"
 
 namespace walrus::wal {
-namespace {
-
-// Returns true if the last record is large and another one like it would not fit.  Finding out
-// whether the next one fits would cost a read from another part of the file.
-bool is_nearly_full(const RecordBatch& out, const ReadLimit& limit) {
-    constexpr std::uint64_t kLargeRecordBytes = 4 << 10;
-    const std::uint64_t last = out.empty() ? 0 : out.back().data.size();
-    return last >= kLargeRecordBytes && out.data_bytes() + last > limit.max_bytes;
-}
-
-}  // namespace
 
 TopicReader::TopicReader(FetchConfig config, LogFiles& files, LogWriter& writer,
                          std::shared_ptr<BufferPool> pool, std::uint32_t topic_id)
@@ -166,6 +157,15 @@ Status TopicReader::go_on(const LocateFrame& locate, const ReadLimit& limit,
     return {};
 }
 
+bool TopicReader::is_next_too_large(const RecordBatch& out, const ReadLimit& limit) const {
+    constexpr std::uint64_t kFramingBytes = 256;  // A frame adds less than this to one record.
+    if (here_ + 1 >= ahead_.size()) return false;
+    const Stretch& next = ahead_[here_ + 1];
+    if (next.offset != *next_ || !next.has_one_record) return false;
+    const std::uint64_t frame_bytes = *next.end - next.lsn;
+    return out.data_bytes() + frame_bytes - std::min(frame_bytes, kFramingBytes) > limit.max_bytes;
+}
+
 Status TopicReader::read(Offset from, const ReadLimit& limit, const LocateFrame& locate,
                          RecordBatch& out) {
     held_ = nullptr;
@@ -215,7 +215,7 @@ Status TopicReader::read(Offset from, const ReadLimit& limit, const LocateFrame&
         }
         cursor_.advance(frame);
         passed = ours ? 0 : passed + frame.size;
-        if (ours && is_stretch_over() && is_nearly_full(out, limit)) break;
+        if (ours && is_stretch_over() && is_next_too_large(out, limit)) break;
     }
     return {};
 }

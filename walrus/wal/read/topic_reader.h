@@ -56,6 +56,8 @@ private:
     // keeps.
     Bytes hold_part(const Frame& frame, Bytes part, RecordBatch& out);
     Error damaged() const;
+    // Returns true if the index shows that the next record exceeds the limit, which saves a read.
+    bool is_next_too_large(const RecordBatch& out, const ReadLimit& limit) const;
 
     LogFiles& files_;
     LogFetcher fetcher_;
