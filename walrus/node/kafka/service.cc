@@ -32,16 +32,14 @@ KafkaService::KafkaService(Parts parts, KafkaOptions options)
 KafkaService::~KafkaService() {
     const auto on_each_loop = [this](const std::function<void(std::uint32_t)>& work) {
         for (std::uint32_t number = 0; number < shared_->loops.size(); ++number) {
-            if (number == 0 || !parts_.loops_have_threads)
+            if (number == 0)
                 work(number);
             else
                 net::run_and_wait(*shared_->mesh.loops()[number], [&] { work(number); });
         }
     };
-    on_each_loop([this](std::uint32_t number) {
-        shared_->mesh.close(number);
-        shared_->loops[number]->reads = nullptr;
-    });
+    on_each_loop([this](std::uint32_t number) { shared_->mesh.close(number); });
+    on_each_loop([this](std::uint32_t number) { shared_->loops[number]->reads = nullptr; });
     shared_->main_loop_requests = nullptr;
     on_each_loop([this](std::uint32_t number) { shared_->loops[number] = nullptr; });
 }

@@ -74,7 +74,6 @@ public:
         std::shared_ptr<net::MemoryBudget> memory = {};  // Null: there is no limit.
         Bytes read_cache = {};                           // The addresses of the read cache.
         std::vector<OtherLoop> other_loops = {};         // They are numbered from 1.
-        bool loops_have_threads = true;  // False if one thread runs all loops, as in a test.
     };
     KafkaService(Parts parts, KafkaOptions options);
     // It waits until the other loops have dropped their parts of the service.

@@ -2,12 +2,33 @@
 #include <gtest/gtest.h>
 
 #include <array>
+#include <utility>
 
 #include "walrus/node/kafka/test_kafka.h"
 #include "walrus/testing/seed.h"
 
 namespace walrus::node::kafka {
 namespace {
+
+// A stopping service waits for each loop.  This loop then runs its queue, as its thread would.
+class OtherLoop final : public net::Loop {
+public:
+    void post(std::function<void()> work) override {
+        manual.post(std::move(work));
+        if (!std::exchange(runs_at_once, false)) return;
+        manual.run();
+        runs_at_once = true;
+    }
+    net::TimerId after_ms(std::uint64_t delay_ms, std::function<void()> work) override {
+        return manual.after_ms(delay_ms, std::move(work));
+    }
+    void cancel(net::TimerId timer) override { manual.cancel(timer); }
+    std::uint64_t now_ms() const override { return manual.now_ms(); }
+    std::uint64_t wall_ms() const override { return manual.wall_ms(); }
+
+    testing::ManualLoop manual;
+    bool runs_at_once = false;
+};
 
 class EventLoopsTest : public ::testing::Test, protected KafkaFixture {
 protected:
@@ -17,19 +38,20 @@ protected:
         handler = nullptr;
         service = nullptr;
         KafkaService::Parts parts{broker, *offsets, loop, random, &guard, memory};
-        for (testing::ManualLoop* const other : {&first_, &second_})
+        for (OtherLoop& other : others_)
             parts.other_loops.push_back(
-                {other, std::make_shared<net::MemoryBudget>(*other, *memory)});
-        parts.loops_have_threads = false;
+                {&other, std::make_shared<net::MemoryBudget>(other, *memory)});
         service = std::make_unique<KafkaService>(parts, KafkaOptions());
         handler = service->make_handler("10.0.0.7:40312", nullptr, 1);
         create("t", kPartitions);
     }
-    ~EventLoopsTest() override {
+    ~EventLoopsTest() override { stop_service(); }
+
+    void stop_service() {
         handler = nullptr;
+        for (OtherLoop& other : others_) other.runs_at_once = true;
         service = nullptr;
     }
-
     void run_all() {
         while (loop.run() + first_.run() + second_.run() > 0) continue;
     }
@@ -65,8 +87,9 @@ protected:
         return count;
     }
 
-    testing::ManualLoop first_;
-    testing::ManualLoop second_;
+    std::array<OtherLoop, 2> others_;
+    testing::ManualLoop& first_ = others_[0].manual;
+    testing::ManualLoop& second_ = others_[1].manual;
     SeededRandom choices_{testing::test_seed()};
     const std::string batch_ = batch_of({"x"});
     std::array<std::int64_t, kPartitions> positions_ = {};
@@ -222,10 +245,20 @@ TEST_F(EventLoopsTest, AClosedConnectionLeavesNoWatchOnAnyLoop) {
 TEST_F(EventLoopsTest, TheServiceCanStopWhileMessagesAreOnTheirWay) {
     const std::uint64_t request = ask(7, produce_request("t", 2, batch_));
     first_.run();
-    handler = nullptr;
-    service = nullptr;
+    stop_service();
     run_all();
     EXPECT_TRUE(closed(request));
+}
+
+TEST_F(EventLoopsTest, TheServiceCanStopWhileAChangeOfAWatchedPartitionIsOnItsWay) {
+    const std::uint64_t request = ask(11, fetch_all());
+    run_all();
+    append(0);
+    while (loop.run() + second_.run() > 0) continue;
+    ASSERT_FALSE(answered(request));
+    stop_service();
+    run_all();
+    for (std::int32_t i = 0; i < kPartitions; ++i) EXPECT_EQ(broker.find("t", i)->watches(), 0U);
 }
 
 }  // namespace
