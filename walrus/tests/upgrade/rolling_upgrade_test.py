@@ -213,7 +213,9 @@ class RollingUpgrade(unittest.TestCase):
             Walrusd(PREVIOUS, "--node-id=4", f"--raft-port={free_port()}", f"--join={peer}", *SMALL)
         first.end()
         first.program = PREVIOUS
-        with self.assertRaisesRegex(AssertionError, "of another version|requires cluster version"):
+        # A broker with shards has a newer member file, which the previous release rejects first.
+        rejection = "of another version|requires cluster version|member file: unsupported format"
+        with self.assertRaisesRegex(AssertionError, rejection):
             first.start()
 
     def test_a_mixed_cluster_is_rolled_back(self):
