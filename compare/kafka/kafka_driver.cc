@@ -155,7 +155,7 @@ public:
         if (nodes_ != nullptr && !warmed_up.empty()) counters["warm_up"] = warmed_up;
         const std::string steps =
             is_watched_ ? step_shares(ask_traces(parts_.options.admins, true)) : "";
-        if (!steps.empty()) counters[harness::kSteps] = steps;
+        if (!steps.empty()) counters[harness::kRequestSteps] = steps;
         return counters;
     }
 

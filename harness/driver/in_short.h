@@ -8,7 +8,7 @@ namespace walrus::harness {
 inline constexpr const char* kInShort = "in short";
 
 // In System::counters(), after watch_steps(): where the time of a request went, in one line.
-inline constexpr const char* kSteps = "steps";
+inline constexpr const char* kRequestSteps = "steps";
 
 // Present in System::effective_config() if the system runs on an external cluster.  The value is
 // the bootstrap address.  The disk counters of this host say nothing about such a system.

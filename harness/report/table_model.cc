@@ -223,9 +223,9 @@ std::string floor_text(const FloorResult& floor) {
 void add_steps(const RunResult& result, const Line& line, std::vector<std::string>& remarks) {
     const auto& repetitions = result.rows[line.row_index].systems[line.system_index].repetitions;
     const auto first = std::ranges::find_if(repetitions, &Repetition::measured);
-    if (first != repetitions.end() && first->write.counters.contains(kSteps))
+    if (first != repetitions.end() && first->write.counters.contains(kRequestSteps))
         remarks.push_back(fmt::format("{} / {}, first repetition: {}", line.row, line.system,
-                                      first->write.counters.at(kSteps)));
+                                      first->write.counters.at(kRequestSteps)));
 }
 
 bool belongs_in(const Table& table, const RunResult& result, const Line& line) {
