@@ -58,9 +58,12 @@ std::optional<ProducerStamp> PartitionTransactions::due_marker(cluster::Producer
 bool PartitionTransactions::has_successor() const {
     const cluster::SegmentNumber known = partition_.topic()->last().number;
     const member::LockedNotes main = core_.member->lock_notes();
-    const cluster::Topic* const latest = main.state.topic(partition_.place().topic);
-    return latest == nullptr ||
-           std::any_of(latest->segments.upper_bound(known), latest->segments.end(),
+    // ClusterState::topic() writes to a cache, which only the main loop may do.
+    const auto& partitions = main.state.data().topics;
+    const auto latest = partitions.find(partition_.place().topic);
+    if (latest == partitions.end()) return true;
+    const auto& segments = latest->second.segments;
+    return std::any_of(segments.upper_bound(known), segments.end(),
                        [&](const auto& each) { return each.second.leader.node != core_.self(); });
 }
 

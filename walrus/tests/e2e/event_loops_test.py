@@ -10,7 +10,10 @@ import struct
 import subprocess
 import tempfile
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+
+from confluent_kafka import Producer
 
 from lib.certificates import Authority
 from lib.kafka_wire import FETCH, PRODUCE, Wire, batch, fetch, produce, request, text
@@ -19,6 +22,7 @@ from lib.record_batches import GZIP, record, seal
 from lib.waiting import until
 from lib.walrusd_process import PATIENCE_S, Walrusd
 
+DELETE_TOPICS = 20
 CORRUPT_MESSAGE, MESSAGE_TOO_LARGE, INVALID_RECORD = 2, 10, 87
 VALUE = random.Random(1).randbytes(300_000)
 LARGE = batch(VALUE)
@@ -114,6 +118,31 @@ class OneBroker(unittest.TestCase):
         self.server.start()
         with Wire(self.server.kafka) as client:
             until("the stored record", lambda: VALUE in client.fetch("t", 0)[1])
+
+    def test_transactions_end_while_topics_are_created(self):
+        """ThreadSanitizer checks how the shards read the main loop's metadata."""
+        self.client.create_topic("tx", 4)
+        producer = Producer({"bootstrap.servers": self.server.kafka, "transactional.id": "t",
+                             "linger.ms": 0})
+        producer.init_transactions(PATIENCE_S)
+
+        def commit_transactions():
+            for _ in range(300):
+                producer.begin_transaction()
+                for partition in range(4):
+                    producer.produce("tx", "x", partition=partition)
+                producer.commit_transaction(PATIENCE_S)
+
+        with ThreadPoolExecutor(1) as pool:
+            commits = pool.submit(commit_transactions)
+            # The partitions' ids rise, so the new ones displace others from the lookup cache.
+            while not commits.done():
+                self.assertEqual(self.client.create_topic("new", 4), (0, None))
+                for topic in (b"new", b"tx") * 20:
+                    self.assertEqual(self.client.topic_error(topic), 0)
+                self.client.ask(DELETE_TOPICS, 1,
+                                struct.pack(">i", 1) + text("new") + struct.pack(">i", 30_000))
+            commits.result()
 
 
 class OneShardedBroker(OneBroker):
