@@ -114,12 +114,14 @@ void find_time(broker::Partition& partition, std::int64_t time, bool is_committe
                ListedCallback done) {
     TimeLookup search{partition.shared_from_this(), std::move(done), time == kLatestTime};
     const std::int64_t first_ms = search.wants_latest ? 0 : time;
-    if (!is_committed_only) return search.look(first_ms);
-    partition.stable_offset([search, first_ms](const Result<Offset>& limit) mutable {
+    // The followers may have acknowledged records that the leader cannot read yet.
+    auto on_end = [search, first_ms](const Result<Offset>& limit) mutable {
         if (!limit) return search.done(limit.error());
         search.limit = *limit;
         search.look(first_ms);
-    });
+    };
+    if (is_committed_only) return partition.stable_offset(std::move(on_end));
+    partition.end_offset(std::move(on_end));
 }
 
 // Returns the offset for a special timestamp that the metadata answers, if there is one.
@@ -202,39 +204,65 @@ void handle(const Context& context, ListOffsetsRequest request, Call call) {
                           });
 }
 
+namespace {
+
+struct EpochPlace {
+    std::shared_ptr<WaitingAnswer<OffsetForLeaderEpochResponse>> answer;
+    std::size_t topic;
+    std::size_t partition;
+
+    EpochEndOffset& part() const { return answer->response.topics[topic].partitions[partition]; }
+};
+
 // An older epoch ended where the present one's log goes on: no record that a client was given is
 // ever taken back, so there is nothing that it must forget.  A restore is the exception, and the
 // start of the local segments tells the consumers that have outlived one.
+void find_epoch_end(broker::PartitionView& partition, broker::BrokerId self,
+                    const EpochPartition& asked, const EpochPlace& place) {
+    const broker::PartitionInfo info = partition.info();
+    EpochEndOffset& part = place.part();
+    part.error = leader_error(info, self, asked.current_leader_epoch);
+    const bool is_known = info.client_epoch < 0 || asked.leader_epoch <= info.client_epoch;
+    if (part.error != ErrorCode::kNone || !is_known || asked.leader_epoch < 0) return;
+    if (asked.leader_epoch < info.local_start_epoch) {
+        part.leader_epoch = asked.leader_epoch;
+        part.end_offset = number(info.local_start_offset);
+        return;
+    }
+    // A consumer takes an end offset below its position for a truncation, and `info` can lag.
+    part.error = ErrorCode::kNotLeaderOrFollower;  // It stays if the callback is dropped.
+    broker::OffsetCallback on_end = [place, epoch = asked.leader_epoch](const Result<Offset>& end) {
+        place.part().error = end ? ErrorCode::kNone : read_error(end.error());
+        if (!end) return;
+        place.part().leader_epoch = epoch;
+        place.part().end_offset = number(*end);
+    };
+    partition.call(&broker::Partition::end_offset, std::move(on_end));
+}
+
+}  // namespace
+
 void handle(const Context& context, OffsetForLeaderEpochRequest request, Call call) {
     const broker::BrokerId self = context.broker.cluster().self;
-    OffsetForLeaderEpochResponse response;
-    for (const EpochTopic& asked : request.topics) {
-        EpochTopicResponse& topic = response.topics.emplace_back();
-        topic.name = asked.name;
-        const bool may_see = call.asker.may(Operation::kDescribe, Resource::kTopic, asked.name);
-        for (const EpochPartition& part : asked.partitions) {
-            EpochEndOffset& end = topic.partitions.emplace_back();
-            end.index = part.index;
-            if (!may_see) {
-                end.error = ErrorCode::kTopicAuthorizationFailed;
-                continue;
-            }
-            const broker::PartitionView* partition = context.broker.find(asked.name, part.index);
-            if (partition == nullptr) {
-                end.error = ErrorCode::kUnknownTopicOrPartition;
-                continue;
-            }
-            const broker::PartitionInfo info = partition->info();
-            end.error = leader_error(info, self, part.current_leader_epoch);
-            const bool is_known = info.client_epoch < 0 || part.leader_epoch <= info.client_epoch;
-            if (end.error != ErrorCode::kNone || !is_known || part.leader_epoch < 0) continue;
-            end.leader_epoch = part.leader_epoch;
-            end.end_offset =
-                number(part.leader_epoch < info.local_start_epoch ? info.local_start_offset
-                                                                  : info.high_watermark);
+    auto answer = make_waiting_answer<OffsetForLeaderEpochResponse>(std::move(call));
+    answer->response.topics.resize(request.topics.size());
+    for (std::size_t t = 0; t < request.topics.size(); ++t) {
+        const EpochTopic& asked = request.topics[t];
+        answer->response.topics[t].name = asked.name;
+        answer->response.topics[t].partitions.resize(asked.partitions.size());
+        const bool may_see =
+            answer->asker().may(Operation::kDescribe, Resource::kTopic, asked.name);
+        for (std::size_t p = 0; p < asked.partitions.size(); ++p) {
+            const EpochPlace place{answer, t, p};
+            place.part().index = asked.partitions[p].index;
+            if (!may_see)
+                place.part().error = ErrorCode::kTopicAuthorizationFailed;
+            else if (auto* const partition = context.broker.find(asked.name, place.part().index))
+                find_epoch_end(*partition, self, asked.partitions[p], place);
+            else
+                place.part().error = ErrorCode::kUnknownTopicOrPartition;
         }
     }
-    call.answer(response);
 }
 
 namespace {

@@ -9,7 +9,7 @@ from lib.kafka_wire import PRODUCE, Answer, Wire, produce, text
 from lib.one_and_three import on_one_and_three, run_tests
 from lib.record_batches import batch_at, record, seal
 
-LIST_OFFSETS, DELETE_RECORDS = 2, 21
+LIST_OFFSETS, DELETE_RECORDS, OFFSET_FOR_LEADER_EPOCH = 2, 21, 23
 NO_ERROR, UNSUPPORTED_VERSION = 0, 35
 NOTHING = (NO_ERROR, -1, -1)
 START = 1_700_000_000_000
@@ -24,6 +24,13 @@ def first_since(client: Wire, topic: str, when: int) -> tuple[int, int, int]:
     answer = client.ask(LIST_OFFSETS, 1,
                         struct.pack(">i", -1) + one_partition(topic, struct.pack(">q", when)))
     return struct.unpack(">hqq", answer[-18:])
+
+
+def epoch_end(client: Wire, topic: str, epoch: int) -> int:
+    """Returns the end offset of OffsetForLeaderEpoch version 2."""
+    answer = client.ask(OFFSET_FOR_LEADER_EPOCH, 2,
+                        one_partition(topic, struct.pack(">ii", -1, epoch)))
+    return struct.unpack(">q", answer[-8:])[0]
 
 
 def delete_before(client: Wire, topic: str, offset: int) -> tuple[int, int]:
@@ -57,6 +64,17 @@ class Times:
                 self.assertEqual(first_since(client, topic, START + 10 * number - 5),
                                  (NO_ERROR, START + 10 * number, number))
             self.assertEqual(first_since(client, topic, START + 21), NOTHING)
+
+    def test_every_search_sees_a_record_that_was_just_acknowledged(self) -> None:
+        topic = self.topic()
+        with self.wire(topic) as client:
+            for offset in range(1000):
+                self.fill(client, topic, [[START + offset]])
+                if offset % 2 == 0:
+                    self.assertEqual(first_since(client, topic, START + offset),
+                                     (NO_ERROR, START + offset, offset))
+                else:
+                    self.assertEqual(epoch_end(client, topic, 0), offset + 1)
 
     def test_the_first_record_is_found_where_times_fall(self) -> None:
         topic = self.topic()
