@@ -23,6 +23,7 @@ CacheLoader::CacheLoader(ReadCache& cache, LogFiles& files, LogWriter& writer, L
       files_(files),
       writer_(writer),
       log_(++cache.last_log_),
+      opened_end_(align_down(end.value, env::kBlockSize)),
       complete_end_(chunk_begin(end)),
       next_copy_(complete_end_) {
     if (threading == Threading::kBackground) thread_ = std::thread([this] { run(); });
@@ -45,6 +46,11 @@ Lsn CacheLoader::chunk_begin(Lsn lsn) const {
 
 Lsn CacheLoader::chunk_end(Lsn begin) const {
     return std::min(begin + kCacheChunkBytes, files_.base(files_.number_of(begin) + 1));
+}
+
+Lsn CacheLoader::cacheable_end(Lsn begin) const {
+    const bool is_complete = begin < complete_end_ || files_.is_sorted(files_.number_of(begin));
+    return is_complete ? chunk_end(begin) : std::max(begin, opened_end_);
 }
 
 FetchedBytes CacheLoader::find(const TopicRead& read) {
@@ -81,7 +87,7 @@ bool CacheLoader::will_serve(const TopicRead& read) {
 bool CacheLoader::note_miss(const TopicRead& read) {
     const Lsn begin = chunk_begin(read.lsn);
     const MutexLock lock(mutex_);
-    if (begin >= complete_end_ && !files_.is_sorted(files_.number_of(begin))) return false;
+    if (read.lsn >= cacheable_end(begin)) return false;
     has_new_demand_ = true;
     return loading_.contains(begin) || std::ranges::find(queued_, begin) != queued_.end() ||
            demand_.note_miss(begin, read.topic_id,
@@ -112,10 +118,11 @@ void CacheLoader::load(Lsn begin) {
     while (loading_.contains(begin)) loaded_.wait(lock);
     if (cache_.contains({log_, begin})) return;
     loading_.insert(begin);
+    const Lsn end = cacheable_end(begin);
     lock.unlock();
-    ReadCache::Chunk chunk = read_chunk(begin);
+    ReadCache::Chunk chunk = read_chunk(begin, end);
     lock.lock();
-    if (chunk != nullptr)
+    if (chunk != nullptr && end == cacheable_end(begin))
         cache_.insert({log_, begin}, std::move(chunk), ReadCache::kRead, demand_.note_load(begin));
     else
         demand_.note_failed_load(begin);
@@ -123,14 +130,14 @@ void CacheLoader::load(Lsn begin) {
     loaded_.notify_all();
 }
 
-ReadCache::Chunk CacheLoader::read_chunk(Lsn begin) {
+ReadCache::Chunk CacheLoader::read_chunk(Lsn begin, Lsn end) {
     const std::uint64_t number = files_.number_of(begin);
     const std::uint64_t position = begin - files_.base(number);
     const Result<std::shared_ptr<LogFile>> file = files_.open_file(number);
     if (!file || position >= (*file)->size) return nullptr;
     ReadCache::Chunk chunk = cache_.allocate(ReadCache::kRead);
     if (chunk == nullptr) return nullptr;
-    *chunk = chunk->first(std::min(kCacheChunkBytes, (*file)->size - position));
+    *chunk = chunk->first(std::min(end - begin, (*file)->size - position));
     const Result<std::size_t> read = (*file)->file->read_at(*chunk, position);
     count_disk_read(chunk->size());
     return read && *read == chunk->size() ? chunk : nullptr;
@@ -140,6 +147,9 @@ void CacheLoader::note_written(Lsn end) {
     if (end < open_chunk_end_) return;
     const MutexLock lock(mutex_);
     const bool was_idle = next_copy_ == complete_end_;
+    // The beginning of the first chunk must not keep the whole chunk out of the cache.
+    if (complete_end_ < opened_end_ && chunk_begin(end) > complete_end_)
+        cache_.erase(log_, complete_end_, opened_end_);
     complete_end_ = chunk_begin(end);
     open_chunk_end_ = chunk_end(complete_end_);
     // Waking the thread only to skip a chunk would cost the writer a system call for each.

@@ -70,6 +70,9 @@ public:
 private:
     Lsn chunk_begin(Lsn lsn) const;
     Lsn chunk_end(Lsn begin) const;
+    // Returns the end of the chunk's bytes that may be cached.  Of the chunk that is being written,
+    // these are the bytes that the ring never had.  Needs the lock.
+    Lsn cacheable_end(Lsn begin) const;
     // Counts a read that the cache could not serve, and returns true if its chunk should be loaded.
     bool note_miss(const TopicRead& read);
     // Queues the chunks from `begin` on that are worth reading ahead.  Called under the lock.
@@ -78,8 +81,8 @@ private:
     bool can_queue(Lsn begin) const;
     // Reads a chunk into the cache, or waits for the thread that is reading it.
     void load(Lsn begin);
-    // Returns a new chunk with the contents of the file, or null.
-    ReadCache::Chunk read_chunk(Lsn begin);
+    // Returns a new chunk with the contents of the file up to `end`, or null.
+    ReadCache::Chunk read_chunk(Lsn begin, Lsn end);
     // Caches a written chunk, unless the ring has been overwritten there.
     void copy_from_ring(Lsn begin);
     // Caches the chunk at next_copy_, or skips it if speculative copies have used up their time.
@@ -92,6 +95,7 @@ private:
     LogFiles& files_;
     LogWriter& writer_;
     const std::uint64_t log_;     // The log's number in the cache.
+    const Lsn opened_end_;        // The whole blocks that the files held when the log was opened.
     Lsn open_chunk_end_;          // Guarded by the writer's lock.
     ReadCache::Chunk rewritten_;  // The chunk that add_rewritten() is filling.
 

@@ -129,7 +129,24 @@ TEST_F(ReadCacheTest, OneTopicReadsOnlyItsFramesAndAllTopicsShareWholeChunks) {
     reopen();
     EXPECT_LT(read_topics(1), 4 * kMebibyte);
     EXPECT_LT(read_topics(kTopics), 56 * kMebibyte);
-    EXPECT_LT(read_topics(kTopics), 3 * kMebibyte);  // The last chunk is incomplete.
+    EXPECT_LT(read_topics(kTopics), 3 * kMebibyte);  // The last chunk may be too short to be hot.
+}
+
+TEST_F(ReadCacheTest, TheIncompleteChunkOfAReopenedLogIsCachedAndThenReplaced) {
+    options().file_size = 64 * kMebibyte;
+    options().key = "large-files";
+    reopen();
+    use_small_records();
+    append(kMebibyte / 2 * 3);
+    reopen();
+    read_topics(kTopics);
+    EXPECT_EQ(read_topics(kTopics), 0U);
+    append(kMebibyte / 4);
+    EXPECT_EQ(read_topics(kTopics), 0U);
+    append(12 * kMebibyte);  // The ring is overwritten.
+    read_topics(kTopics);
+    read_topics(kTopics);
+    EXPECT_EQ(read_topics(kTopics), 0U);
 }
 
 TEST_F(ReadCacheTest, OneTopicOfSmallBatchesReadsLessThanTwiceItsSize) {
