@@ -160,7 +160,6 @@ std::variant<broker::PartitionRoute, ErrorCode> FetchRound::route_of(FetchEntry&
         return ErrorCode::kTopicAuthorizationFailed;
     const auto route = service_.broker->route(topic, entry.asked.index);
     if (!route) return unknown_partition(call.version, topic);
-    if (entry.asked.fetch_offset < 0) return ErrorCode::kOffsetOutOfRange;
     return *route;
 }
 
@@ -189,6 +188,7 @@ bool FetchRound::add_read(FetchEntry& entry, std::size_t& loops_left) {
          .max_bytes =
              is_in_gap ? kGapReadBytes : std::min(room_for(entry), fetch_.turns.turn_bytes()),
          .leader_epoch = entry.asked.current_leader_epoch,
+         .is_offset_negative = entry.asked.fetch_offset < 0,
          .may_leader_redirect =
              !entry.stays_with_leader && wire_offset(entry.next) == entry.asked.fetch_offset});
     target.bytes_left = std::min(target.bytes_left + target.reads.back().max_bytes, kBytesPerCall);

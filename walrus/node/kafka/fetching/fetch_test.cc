@@ -280,6 +280,12 @@ TEST_F(FetchTest, LeaderEpochsAreCompared) {
     }
 }
 
+TEST_F(FetchTest, TheLeaderEpochIsCheckedBeforeANegativeOffset) {
+    FetchRequest request = fetch_request("t", -5);
+    request.topics[0].partitions[0].current_leader_epoch = 4;
+    EXPECT_EQ(part(fetch(request)).error, ErrorCode::kUnknownLeaderEpoch);
+}
+
 TEST_F(FetchTest, SessionsAndOldVersionsAreRefused) {
     FetchRequest request = fetch_request("t", 0);
     request.session_id = 5;

@@ -82,12 +82,13 @@ std::size_t ShardReads::read_next(const std::shared_ptr<ReadCall>& call) {
         if (error != ErrorCode::kNone) return end_with(Outcome::kError, error);
     }
     read.is_leader = partition->is_led_here();
+    if (call->rack.empty() && !read.is_leader)
+        return end_with(Outcome::kError, ErrorCode::kNotLeaderOrFollower);
+    if (read.is_offset_negative) return end_with(Outcome::kError, ErrorCode::kOffsetOutOfRange);
     if (!call->rack.empty()) {
         read.replicas = partition->route_read(read.from, call->rack);
         if (read.replicas.preferred_replica >= 0 && (!read.is_leader || read.may_leader_redirect))
             return end_with(Outcome::kRedirected, ErrorCode::kNone);
-    } else if (!read.is_leader) {
-        return end_with(Outcome::kError, ErrorCode::kNotLeaderOrFollower);
     }
     // A download does not delay the other partitions.  Its end wakes the fetch through the watch.
     const bool reads_now = call->wants_records &&

@@ -33,6 +33,7 @@ struct PartitionRead {
     Offset from = {};
     std::uint64_t max_bytes = 0;
     std::int32_t leader_epoch = -1;
+    bool is_offset_negative = false;  // As in Kafka, errors of the epoch and the leader come first.
     bool may_leader_redirect = false;
 
     // The partition's loop fills in the rest.
