@@ -17,6 +17,10 @@ fi
 for tool in javac go npm; do
     command -v "$tool" >/dev/null || { echo "clients.sh: install $tool first" >&2 && exit 2; }
 done
+if ! printf 'v22.22\n%s\n' "$(node --version)" | sort -CV; then
+    echo "clients.sh: the JavaScript clients need Node 22.22 or later; put it first in PATH" >&2
+    exit 2
+fi
 {
     scripts/setup.sh --with-kafka --without-checks --without-rust
     if [[ -z ${WALRUSD:-} ]]; then
