@@ -130,6 +130,8 @@ void ShareSessions::end_session(const std::shared_ptr<ShareSession>& session) {
     const auto found = sessions_.find({session->group, session->member});
     if (found != sessions_.end() && found->second == session) sessions_.erase(found);
     if (const auto running = session->running.lock()) running->stop_fetching();
+    // A partition owns the session through a pending acknowledgement, which may never complete.
+    session->partitions.clear();
     for (const auto& [id, weak] : std::exchange(session->locked, {}))
         if (const auto partition = weak.lock()) partition->release(session->owner);
 }
