@@ -231,7 +231,7 @@ void PartitionReader::find_expired(ExpiryTimes times, OffsetCallback done) {
     if (found.is_remote(range.from)) {
         range.from = [&] {
             const member::LockedNotes main = core_.member->lock_notes();
-            const cluster::RemoteLog* const log = main.state.data().remote_log(found.id);
+            const cluster::RemoteLog* const log = main.remote_log(found.id);
             return log == nullptr ? range.from : remote_expired_end(found, *log, times);
         }();
         if (found.is_remote(range.from)) return done(range.from);
@@ -247,7 +247,7 @@ void PartitionReader::leader_epoch_at(Offset offset, EpochCallback done) {
         // The first epoch of the extent needs no download, and is never above the record's.
         const std::int32_t epoch = [&] {
             const member::LockedNotes main = core_.member->lock_notes();
-            const cluster::RemoteLog* const log = main.state.data().remote_log(found->id);
+            const cluster::RemoteLog* const log = main.remote_log(found->id);
             const cluster::Extent* const extent = log == nullptr ? nullptr : log->find(offset);
             return extent == nullptr ? kNoClientEpoch
                                      : static_cast<std::int32_t>(extent->leader_epoch);

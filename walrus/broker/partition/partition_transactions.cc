@@ -58,12 +58,9 @@ std::optional<ProducerStamp> PartitionTransactions::due_marker(cluster::Producer
 bool PartitionTransactions::has_successor() const {
     const cluster::SegmentNumber known = partition_.topic()->last().number;
     const member::LockedNotes main = core_.member->lock_notes();
-    // ClusterState::topic() writes to a cache, which only the main loop may do.
-    const auto& partitions = main.state.data().topics;
-    const auto latest = partitions.find(partition_.place().topic);
-    if (latest == partitions.end()) return true;
-    const auto& segments = latest->second.segments;
-    return std::any_of(segments.upper_bound(known), segments.end(),
+    const cluster::Topic* const latest = main.partition(partition_.place().topic);
+    return latest == nullptr ||
+           std::any_of(latest->segments.upper_bound(known), latest->segments.end(),
                        [&](const auto& each) { return each.second.leader.node != core_.self(); });
 }
 
@@ -80,7 +77,7 @@ AppendOutcome PartitionTransactions::check(const ProducerStamp& stamp) const {
 void PartitionTransactions::end_transaction(cluster::ProducerId producer, cluster::Index decided,
                                             AppendDone done) {
     if (const Status status = partition_.usable(); !status) return done({.status = status});
-    const cluster::Index applied = core_.member->lock_notes().state.applied_index();
+    const cluster::Index applied = core_.member->lock_notes().applied_index();
     if (applied < decided)
         return core_.member->read_barrier(
             [self = partition_.kept(), producer, done = std::move(done)](const Status& status) {

@@ -205,7 +205,7 @@ void ExtentCache::finish(Entry& entry, Download download) {
 
 bool ExtentCache::is_current(const Entry& entry) const {
     const member::LockedNotes main = core_.member->lock_notes();
-    const cluster::RemoteLog* const log = main.state.data().remote_log(entry.topic);
+    const cluster::RemoteLog* const log = main.remote_log(entry.topic);
     const cluster::Extent* const extent = log == nullptr ? nullptr : log->find(entry.extent.base);
     return extent != nullptr && extent->object == entry.extent.object;
 }

@@ -32,7 +32,7 @@ Offset remote_read_end(Core& core, cluster::TopicId id, Offset from) {
     if (topic.is_remote(from)) return topic.first().base;
     const cluster::Segment* const segment = cluster::segment_containing(topic, from);
     const member::LockedNotes main = core.member->lock_notes();
-    const cluster::RemoteLog* const log = main.state.data().remote_log(id);
+    const cluster::RemoteLog* const log = main.remote_log(id);
     if (segment == nullptr || log == nullptr || log->find(from) == nullptr) return {};
     const bool is_sealed = segment->state == cluster::SegmentState::kSealed;
     return is_sealed ? std::min(segment->end(), log->stable_end()) : Offset();
@@ -93,7 +93,7 @@ ExtentCache::Entry* RemoteReader::load(const Reading& reading, Offset remote_end
     std::vector<cluster::Extent> extents;
     {
         const member::LockedNotes main = core_.member->lock_notes();
-        const cluster::RemoteLog* const log = main.state.data().remote_log(reading.topic);
+        const cluster::RemoteLog* const log = main.remote_log(reading.topic);
         const cluster::Extent* const first = log == nullptr ? nullptr : log->find(reading.from);
         if (first == nullptr) return nullptr;
         for (auto at = log->extents.find(first->base.value);
@@ -231,8 +231,7 @@ std::vector<records::AbortedRange> RemoteReader::aborted_in(const ExtentCache::E
     };
     add(entry.index->aborted);
     const member::LockedNotes main = core_.member->lock_notes();
-    if (const cluster::RemoteLog* const log = main.state.data().remote_log(entry.topic))
-        add(log->aborted);
+    if (const cluster::RemoteLog* const log = main.remote_log(entry.topic)) add(log->aborted);
     normalize_aborted(found);
     return found;
 }
@@ -249,7 +248,7 @@ void RemoteReader::find_time(cluster::TopicId topic, Offset from, std::int64_t t
     std::optional<cluster::Extent> extent;
     {
         const member::LockedNotes main = core_.member->lock_notes();
-        const cluster::RemoteLog* const log = main.state.data().remote_log(topic);
+        const cluster::RemoteLog* const log = main.remote_log(topic);
         const cluster::Extent* const first = log == nullptr ? nullptr : log->find(from);
         if (first != nullptr) {
             const auto found =

@@ -65,7 +65,7 @@ public:
         const member::PartitionHost* const host = host_of(route);
         if (host == nullptr) return {};
         const member::LockedNotes notes = host->lock_notes();
-        return notes.state.note(producer_note(static_cast<std::uint64_t>(producer))).text;
+        return notes.note(producer_note(static_cast<std::uint64_t>(producer))).text;
     }
 
     bool knows_controller(const PartitionRoute& route) override {

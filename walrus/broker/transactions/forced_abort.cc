@@ -24,9 +24,9 @@ struct StoredTransaction {
 
 StoredTransaction stored_transaction(const Core& core, cluster::ProducerId producer) {
     const member::LockedNotes notes = core.member->lock_notes();
-    const std::string& name = notes.state.note(producer_note(producer)).text;
-    return {find_transaction(notes.state, name), name,
-            notes.state.note(transaction_note(name)).version};
+    const std::string& name = notes.note(producer_note(producer)).text;
+    const cluster::KeptNote& stored = notes.note(transaction_note(name));
+    return {decode_transaction(stored.text).value_or(Transaction()), name, stored.version};
 }
 
 // Stores the decision to abort, and then starts over.  The coordinator notices the decision and

@@ -208,8 +208,8 @@ Transaction transaction_of(const member::PartitionHost& host, cluster::ProducerI
     // The main loop waits for the lock, so the note is decoded afterwards.
     const std::string bytes = [&] {
         const member::LockedNotes notes = host.lock_notes();
-        const std::string& name = notes.state.note(producer_note(producer)).text;
-        return notes.state.note(transaction_note(name)).text;
+        const std::string& name = notes.note(producer_note(producer)).text;
+        return notes.note(transaction_note(name)).text;
     }();
     return decode_transaction(bytes).value_or(Transaction());
 }

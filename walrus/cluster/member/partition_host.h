@@ -68,11 +68,28 @@ using ReadCallback = std::function<void(Result<std::vector<ReadBatch>>)>;
 using CallCallback = std::function<void(Result<std::string>)>;
 
 // The metadata of the main shard, which other loops may read while they hold the lock.  They must
-// use only note(), applied_index() and data().remote_log(), and release the lock soon, because the
-// main loop waits.
-struct LockedNotes {
-    const cluster::ClusterState& state;
-    std::shared_lock<std::shared_mutex> lock = {};
+// release it soon, because the main loop waits.  ClusterState itself is not exposed, because some
+// of its lookups write to a cache.
+class LockedNotes {
+public:
+    explicit LockedNotes(const cluster::ClusterState& state,
+                         std::shared_lock<std::shared_mutex> lock = {})
+        : state_(state), lock_(std::move(lock)) {}
+
+    const cluster::KeptNote& note(std::string_view name) const { return state_.note(name); }
+    cluster::Index applied_index() const { return state_.applied_index(); }
+    // These two return null if the partition has no such entry.
+    const cluster::RemoteLog* remote_log(cluster::TopicId id) const {
+        return state_.data().remote_log(id);
+    }
+    const cluster::Topic* partition(cluster::TopicId id) const {
+        const auto found = state_.data().topics.find(id);
+        return found == state_.data().topics.end() ? nullptr : &found->second;
+    }
+
+private:
+    const cluster::ClusterState& state_;
+    std::shared_lock<std::shared_mutex> lock_;
 };
 
 // ClusterMember implements it for the main shard, and Shard for the others.  It is used on the
@@ -87,7 +104,7 @@ public:
     const cluster::ClusterState& state() const { return *parts_.state; }
     // Gives access to the notes of transactions and producers, which the other shards do not copy.
     // They are at least as new as state().
-    virtual LockedNotes lock_notes() const { return {state()}; }
+    virtual LockedNotes lock_notes() const { return LockedNotes(state()); }
     // Returns kNobody if no controller is known.
     virtual cluster::NodeId controller() const = 0;
     virtual std::vector<cluster::NodeId> voters() const = 0;
