@@ -76,5 +76,8 @@ if(WALRUS_BUILD_TESTS)
                              ${PROJECT_SOURCE_DIR}/results/reference/2026-11-23-engine-quick)
   walrus_harness_script_test(harness.scenario_files cli/scenario_files_test.py
                              ${PROJECT_SOURCE_DIR})
-  walrus_harness_script_test(harness.published report/published_test.py ${PROJECT_SOURCE_DIR})
+  # It checks the published data, which takes more than 15 minutes with sanitizers.
+  if(NOT WALRUS_SANITIZE)
+    walrus_harness_script_test(harness.published report/published_test.py ${PROJECT_SOURCE_DIR})
+  endif()
 endif()

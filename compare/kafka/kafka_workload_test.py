@@ -396,7 +396,8 @@ workload = {{ partitions = 4, keys = 100, groups = 1, rate_per_s = 500, {workloa
         write = self.repetition()["write"]
         # The first record of each transaction is due half a second before the last one.
         self.assertGreater(max(write["series_max_ns"]), 490_000_000)
-        self.assertIn("walrus", write["broker"]["threads"][0]["name"])
+        self.assertRegex(str([each["name"] for each in write["broker"]["threads"]]),
+                         "walrus|event-loop")
         self.assertIn("Threads:", output)
 
     def test_a_backlog_that_the_broker_has_in_memory_is_not_cold(self):

@@ -102,8 +102,8 @@ class Steps(unittest.TestCase):
 
     def test_a_broker_that_loses_a_record_fails_the_run(self):
         self.run_steps('{ do = "produce", count = 600, request_partitions = 1 }', code=1,
-                       settings='binary = "walrusd-mutant", arguments = "--defect=reuse-offsets", '
-                                'idempotence = false')
+                       settings='binary = "walrusd-mutant", idempotence = false, '
+                                'arguments = "--defect=reuse-offsets --loops=1"')
         self.assertIn("ends at offset 49, but its acknowledged records need 50", self.output)
 
     def test_an_unknown_metric_is_named(self):
