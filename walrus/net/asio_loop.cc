@@ -1,13 +1,16 @@
 #include "walrus/net/asio_loop.h"
 
 #include <algorithm>
+#include <array>
 #include <asio/executor_work_guard.hpp>
 #include <asio/io_context.hpp>
 #include <asio/posix/stream_descriptor.hpp>
 #include <asio/post.hpp>
 #include <asio/signal_set.hpp>
 #include <asio/steady_timer.hpp>
+#include <atomic>
 #include <chrono>
+#include <cstddef>
 #include <limits>
 #include <map>
 #include <mutex>
@@ -15,6 +18,7 @@
 #include <unordered_map>
 #include <utility>
 
+#include "walrus/base/assert.h"
 #include "walrus/base/log.h"
 #include "walrus/net/socket_poll.h"
 
@@ -29,7 +33,8 @@ constexpr std::uint64_t kNsPerMs = 1'000'000;
 struct AsioLoop::Impl {
     explicit Impl(Clock& the_clock) : clock(the_clock) {}
 
-    void run_posted();
+    void post(std::shared_ptr<const void>&& owner, std::function<void()>&& work);
+    void run_posted(bool is_called_by_asio = false);
     void post_to_asio();
     // Runs the work and then what it has posted, without a look at the sockets in between.
     void serve(const std::function<void()>& work);
@@ -50,20 +55,60 @@ struct AsioLoop::Impl {
     };
     void wait_readable(const std::shared_ptr<Watched>& one);
 
+    // The memory of the one handler that a loop has posted to asio.  Without it, another thread
+    // would allocate for each wake-up, and the freed blocks would displace asio's cache for socket
+    // waits.
+    struct HandlerSlot {
+        alignas(std::max_align_t) std::array<std::byte, 128> bytes = {};
+    };
+
+    template <typename T>
+    struct SlotAllocator {
+        using value_type = T;
+
+        explicit SlotAllocator(HandlerSlot& memory) : slot(&memory) {}
+        template <typename U>
+        explicit SlotAllocator(const SlotAllocator<U>& other) : slot(other.slot) {}
+
+        T* allocate(std::size_t count) {
+            WALRUS_ASSERT(count * sizeof(T) <= slot->bytes.size());
+            return reinterpret_cast<T*>(slot->bytes.data());
+        }
+        void deallocate(T* /*memory*/, std::size_t /*count*/) {}
+        bool operator==(const SlotAllocator&) const = default;
+
+        HandlerSlot* slot;
+    };
+
+    // At most one is pending, because of `is_with_asio`.  Asio is done with a handler's memory
+    // before it calls the handler.
+    struct PostedHandler {
+        using allocator_type = SlotAllocator<void*>;
+        allocator_type get_allocator() const { return allocator_type(loop->handler_slot); }
+        void operator()() const;
+
+        Impl* loop;
+    };
+
+    using OwnerAndWork = std::pair<std::shared_ptr<const void>, std::function<void()>>;
+
     struct Timer {
         TimerId id;
         std::function<void()> work;
     };
 
     Clock& clock;
+    HandlerSlot handler_slot;     // It outlives the context, which destroys a pending handler.
     asio::io_context context{1};  // One thread runs it; any may post.
     asio::executor_work_guard<asio::io_context::executor_type> stay{context.get_executor()};
 
     std::mutex mutex;
-    std::vector<std::function<void()>> posted;  // Under the mutex.
-    bool is_with_asio = false;                  // Under the mutex: asio will call run_posted().
-    bool is_looking = false;  // Under the mutex: the loop looks at `posted` before it waits.
-    std::vector<std::function<void()>> running;  // What is being run; keeps its memory.
+    std::vector<OwnerAndWork> posted;  // Under the mutex.
+    bool is_with_asio = false;         // Under the mutex: asio will call run_posted().
+    // The loop looks at `posted` before it waits.  It clears this flag only under the mutex.  A
+    // thread that misses the setting of the flag causes one needless wake-up.
+    std::atomic<bool> is_looking = false;
+    std::vector<OwnerAndWork> running;  // What is being run; keeps its memory.
 
     // The loop's own.
     std::multimap<std::uint64_t, Timer> timers;  // By the time when they are due.
@@ -100,40 +145,47 @@ SocketPoll& AsioLoop::sockets() {
 // --- posted work ---
 
 // Work that comes while some waits costs one wake-up for all of it.
-void AsioLoop::post(std::function<void()> work) {
+void AsioLoop::Impl::post(std::shared_ptr<const void>&& owner, std::function<void()>&& work) {
     {
-        const std::scoped_lock lock(impl_->mutex);
-        impl_->posted.push_back(std::move(work));
-        if (impl_->is_looking || std::exchange(impl_->is_with_asio, true)) return;
+        const std::scoped_lock lock(mutex);
+        posted.emplace_back(std::move(owner), std::move(work));
+        if (is_looking.load(std::memory_order_relaxed) || std::exchange(is_with_asio, true)) return;
     }
-    impl_->post_to_asio();
+    post_to_asio();
+}
+
+void AsioLoop::post(std::function<void()> work) {
+    impl_->post(nullptr, std::move(work));
+}
+
+void AsioLoop::post_with_owner(std::shared_ptr<const void> owner, std::function<void()> work) {
+    impl_->post(std::move(owner), std::move(work));
 }
 
 void AsioLoop::Impl::post_to_asio() {
-    asio::post(context, [this] {
-        {
-            const std::scoped_lock lock(mutex);
-            is_with_asio = false;
-            is_looking = true;
-        }
-        run_posted();
-    });
+    asio::post(context, PostedHandler{this});
+}
+
+void AsioLoop::Impl::PostedHandler::operator()() const {
+    loop->run_posted(true);
 }
 
 // What the work leaves behind follows at once: replies must not wait for the next requests.  Once
 // only: there may be more of it each time.
-void AsioLoop::Impl::run_posted() {
+void AsioLoop::Impl::run_posted(bool is_called_by_asio) {
     for (int round = 0;; ++round) {
         {
             const std::scoped_lock lock(mutex);
-            is_looking = !posted.empty() && round < 2;
-            if (!is_looking) {
+            if (is_called_by_asio && round == 0) is_with_asio = false;
+            const bool continues = !posted.empty() && round < 2;
+            is_looking.store(continues, std::memory_order_relaxed);
+            if (!continues) {
                 if (posted.empty() || std::exchange(is_with_asio, true)) return;
                 break;
             }
             std::swap(posted, running);
         }
-        for (std::function<void()>& work : running) work();
+        for (const auto& [owner, work] : running) work();
         running.clear();
     }
     post_to_asio();
@@ -141,10 +193,7 @@ void AsioLoop::Impl::run_posted() {
 
 // By way of asio two more system calls would stand between a request and its reply.
 void AsioLoop::Impl::serve(const std::function<void()>& work) {
-    {
-        const std::scoped_lock lock(mutex);
-        is_looking = true;
-    }
+    is_looking.store(true, std::memory_order_relaxed);
     work();
     run_posted();
 }

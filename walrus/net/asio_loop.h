@@ -32,6 +32,7 @@ public:
     void watch_signals(const std::vector<int>& signals, std::function<void(int)> on_signal);
 
     void post(std::function<void()> work) override;
+    void post_with_owner(std::shared_ptr<const void> owner, std::function<void()> work) override;
     TimerId after_ms(std::uint64_t delay_ms, std::function<void()> work) override;
     void cancel(TimerId timer) override;
     bool watch(int fd, std::function<void()> readable) override;

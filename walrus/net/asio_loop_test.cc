@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <atomic>
+#include <memory>
 #include <string>
 #include <thread>
 #include <vector>
@@ -42,6 +43,29 @@ TEST(AsioLoop, TakesPostsOfManyThreads) {
         });
     for (std::thread& thread : threads) thread.join();
     EXPECT_EQ(loop.run([&] { return ran; }), kThreads * kPosts);
+}
+
+TEST(AsioLoop, KeepsTheOwnerOfWorkUntilItHasRunOrTheLoopIsDestroyed) {
+    std::weak_ptr<int> never_run;
+    {
+        AsioLoop loop;
+        auto owner = std::make_shared<int>(0);
+        const std::weak_ptr<int> weak = owner;
+        bool was_alive = false;
+        loop.post_with_owner(std::move(owner), [&] {
+            was_alive = !weak.expired();
+            loop.stop();
+        });
+        loop.run();
+        EXPECT_TRUE(was_alive);
+        EXPECT_TRUE(weak.expired());
+
+        auto other = std::make_shared<int>(0);
+        never_run = other;
+        loop.post_with_owner(std::move(other), [] {});
+        EXPECT_FALSE(never_run.expired());
+    }
+    EXPECT_TRUE(never_run.expired());
 }
 
 TEST(AsioLoop, RunsTimersInTheOrderOfTheirTimeAndNotBeforeIt) {

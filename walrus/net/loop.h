@@ -6,6 +6,8 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
+#include <utility>
 
 namespace walrus::net {
 
@@ -18,6 +20,11 @@ public:
 
     // Runs `work` on the loop, after what was posted before.  From any thread.
     virtual void post(std::function<void()> work) = 0;
+    // Posts `work` and keeps `owner` alive until it has run.  Work that captures a shared pointer
+    // needs an allocation, whereas work that captures only a plain pointer does not.
+    virtual void post_with_owner(std::shared_ptr<const void> owner, std::function<void()> work) {
+        post([owner = std::move(owner), work = std::move(work)] { work(); });
+    }
 
     // --- on the loop only ---
     // Runs `work` once, not before `delay_ms` have passed.

@@ -21,9 +21,9 @@ public:
     // Runs the work on the loop once, soon.  From any thread.
     void operator()() {
         if (posted_.exchange(true)) return;
-        loop_.post([self = shared_from_this()] {
-            self->posted_ = false;
-            if (!self->abandoned_) self->work_();
+        loop_.post_with_owner(shared_from_this(), [this] {
+            posted_ = false;
+            if (!abandoned_) work_();
         });
     }
     // On the loop: the work never runs again.
