@@ -15,6 +15,7 @@ void RaftHost::read_barrier(std::function<void(Status)> done) {
 }
 
 void RaftHost::ask_reads() {
+    if (unasked_.empty()) return;
     std::vector<Reads> again;
     for (Reads& reads : std::exchange(unasked_, {})) {
         // Ids must not repeat, also across restarts.

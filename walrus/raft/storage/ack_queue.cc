@@ -27,24 +27,14 @@ void AckQueue::complete_with_last(std::uint64_t batch) {
             waiting_.back() = std::max(waiting_.back(), batch);
             return;
         }
-        durable_batch_ = std::max(durable_batch_, batch);
+        durable_batch_ = std::max(durable_batch_.load(), batch);
     }
     if (on_progress_) on_progress_();
-}
-
-std::uint64_t AckQueue::durable_batch() const {
-    const std::lock_guard lock(mutex_);
-    return durable_batch_;
 }
 
 std::uint64_t AckQueue::durable_frame() const {
     const std::lock_guard lock(mutex_);
     return acknowledged_;
-}
-
-bool AckQueue::failed() const {
-    const std::lock_guard lock(mutex_);
-    return failed_;
 }
 
 void AckQueue::on_ack(void* queue, Offset, const Status& status) {
@@ -64,7 +54,7 @@ void AckQueue::acknowledge(const Status& status) {
         } else if (!failed_) {
             ++acknowledged_;
             tell = true;
-            durable_batch_ = std::max(durable_batch_, batch);
+            durable_batch_ = std::max(durable_batch_.load(), batch);
         }
     }
     if (tell && on_progress_) on_progress_();

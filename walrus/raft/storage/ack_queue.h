@@ -1,6 +1,7 @@
 // AckQueue: which batches are durable, as the engine's acknowledgements come in.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -28,10 +29,10 @@ public:
     void complete_with_last(std::uint64_t batch);
 
     // All batches up to it are durable.
-    std::uint64_t durable_batch() const;
+    std::uint64_t durable_batch() const { return durable_batch_; }
     // All frames up to it are durable.
     std::uint64_t durable_frame() const;
-    bool failed() const;
+    bool failed() const { return failed_; }
 
     // For wal::AckCallback; `queue` is an AckQueue.
     static void on_ack(void* queue, Offset first_offset, const Status& status);
@@ -44,8 +45,9 @@ private:
     std::deque<std::uint64_t> waiting_;  // The batch each frame under way completes.
     std::uint64_t sent_ = 0;
     std::uint64_t acknowledged_ = 0;
-    std::uint64_t durable_batch_ = 0;
-    bool failed_ = false;
+    // These two change under the mutex.  The loop reads them in every turn, without it.
+    std::atomic<std::uint64_t> durable_batch_ = 0;
+    std::atomic<bool> failed_ = false;
 };
 
 }  // namespace walrus::raft_storage

@@ -29,18 +29,27 @@ StoreHost::StoreHost(const StoreContext& context,
 // --- writing ---
 
 void StoreHost::write(cluster::DiskWrite write) {
-    held_bytes_ += replica_store::cost_bytes(write);
+    const std::uint64_t size = replica_store::cost_bytes(write);
+    if (held_.empty() && store_accepts_writes()) return write_to_store(std::move(write), size);
+    held_bytes_ += size;
     held_.push_back(std::move(write));
     write_held();
 }
 
+bool StoreHost::store_accepts_writes() const {
+    return written_bytes_ - store_->deferred_bytes() < store_->options().ring_size_bytes / 4;
+}
+
+void StoreHost::write_to_store(cluster::DiskWrite&& write, std::uint64_t size) {
+    context_.on_submit(write);
+    store_->write(std::move(write));
+    written_bytes_ += size;
+}
+
 void StoreHost::write_held() {
-    const std::uint64_t most = store_->options().ring_size_bytes / 4;
-    while (!held_.empty() && written_bytes_ - store_->deferred_bytes() < most) {
+    while (!held_.empty() && store_accepts_writes()) {
         const std::uint64_t size = replica_store::cost_bytes(held_.front());
-        context_.on_submit(held_.front());
-        store_->write(std::move(held_.front()));
-        written_bytes_ += size;
+        write_to_store(std::move(held_.front()), size);
         held_bytes_ -= size;
         held_.pop_front();
     }

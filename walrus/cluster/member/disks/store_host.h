@@ -69,6 +69,8 @@ private:
     bool is_inline() const { return store_->options().threading == wal::Threading::kInline; }
     bool is_unsynced() const { return is_inline() && written_bytes_ > store_->deferred_bytes(); }
     // Passes waiting writes to the store, while its ring has space.
+    bool store_accepts_writes() const;
+    void write_to_store(cluster::DiskWrite&& write, std::uint64_t size);
     void write_held();
     // Starts a sync of a weaker WAL in a job, if a promise waits for one.
     void sync_promises();
