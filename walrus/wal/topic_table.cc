@@ -95,7 +95,11 @@ TopicPtr TopicTable::find(std::uint32_t id) const {
 }
 
 TopicState* TopicTable::load(std::string_view name) {
-    if (const auto it = by_name_.find(name); it != by_name_.end()) return it->second.get();
+    if (last_loaded_ != nullptr && last_loaded_->name == name) return last_loaded_;
+    if (const auto it = by_name_.find(name); it != by_name_.end()) {
+        last_loaded_ = it->second.get();
+        return last_loaded_;
+    }
     TopicPtr topic = find(name);
     return topic == nullptr ? nullptr : insert(std::move(topic)).get();
 }
@@ -124,6 +128,7 @@ void TopicTable::visit(std::uint64_t from, std::uint64_t to,
 }
 
 TopicPtr TopicTable::insert(TopicPtr topic) {
+    last_loaded_ = nullptr;
     by_name_[topic->name] = topic;
     by_id_[topic->id] = topic;
     entry_bytes_ += entry_size(*topic);
@@ -133,6 +138,7 @@ TopicPtr TopicTable::insert(TopicPtr topic) {
 void TopicTable::remove(TopicState& topic) {
     const std::uint32_t id = topic.id;
     entry_bytes_ -= entry_size(topic);
+    last_loaded_ = nullptr;
     by_name_.erase(topic.name);
     by_id_.erase(id);
 }

@@ -152,6 +152,9 @@ private:
     Status decode_entry(Bytes& body);
 
     std::unordered_map<std::string, TopicPtr, Hash, std::equal_to<>> by_name_;
+    // An entry of `by_name_`, or null.  An append loads its topic before and after it reserves
+    // space, and this saves the second lookup.
+    TopicState* last_loaded_ = nullptr;
     std::map<std::uint32_t, TopicPtr> by_id_;
     std::size_t size_ = 0;
     std::uint32_t next_id_ = 1;

@@ -227,5 +227,16 @@ TEST_F(TopicTableTest, RefusesADamagedSnapshot) {
     apply(good);
 }
 
+TEST(TopicTable, LoadsTheCurrentTopicOfANameAfterADeletion) {
+    TopicTable table;
+    const TopicPtr first = table.create(1, "orders");
+    ASSERT_EQ(table.load("orders"), first.get());
+    EXPECT_EQ(table.load("other"), nullptr);
+    table.erase(1);
+    EXPECT_EQ(table.load("orders"), nullptr);
+    const TopicPtr second = table.create(2, "orders");
+    EXPECT_EQ(table.load("orders"), second.get());
+}
+
 }  // namespace
 }  // namespace walrus::wal

@@ -1,6 +1,7 @@
 #include "walrus/wal/wal.h"
 
 #include <algorithm>
+#include <array>
 #include <atomic>
 
 #include "walrus/wal/log_directory.h"
@@ -10,6 +11,13 @@
 
 namespace walrus::wal {
 namespace {
+
+// Every append checks its topic's name, so the check is a table: control characters and '/'.
+constexpr std::array<bool, 256> kIsForbiddenInTopic = [] {
+    std::array<bool, 256> table = {};
+    for (std::size_t c = 0; c < table.size(); ++c) table[c] = c < 0x20 || c == 0x7F || c == '/';
+    return table;
+}();
 
 // FNV-1a; decides the shard of a topic for good, so it must never change.
 std::uint32_t shard_of(std::string_view topic, std::size_t shards) {
@@ -261,7 +269,7 @@ private:
                          "topic name: " + std::to_string(topic.size()) + " bytes, must be 1 to " +
                              std::to_string(options_->limits.max_topic_name_bytes)};
         for (const char c : topic)
-            if (static_cast<unsigned char>(c) < 0x20 || c == 0x7F || c == '/')
+            if (kIsForbiddenInTopic[static_cast<unsigned char>(c)])
                 return Error{Errc::kInvalidArgument,
                              "topic name: contains a control character or '/'"};
         return {};
