@@ -1,6 +1,7 @@
 // MemoryObjectStore: an ObjectStore in memory, whose requests can fail, be lost or arrive late.
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <string>

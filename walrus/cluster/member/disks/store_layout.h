@@ -10,10 +10,7 @@
 
 #include "walrus/cluster/member/member.h"
 #include "walrus/cluster/member/member_file.h"
-
-namespace walrus::replica_store {
-class ReplicaStore;
-}  // namespace walrus::replica_store
+#include "walrus/cluster/store/store.h"
 
 namespace walrus::member {
 
