@@ -54,8 +54,11 @@ class ObjectStoreSteps(unittest.TestCase):
         self.assertGreater(steady["p99_ns"], steady["time_ns"] / 3)
 
     def test_the_consumer_and_the_download_get_the_history_through_the_delay(self):
-        steps = self.run_row("read", "steps.fill.count=12", "steps.upload.duration=0s",
-                             "steps.upload.until=walrus_object_store_size_bytes>10M",
+        # A segment takes writes until its successor exists, and the last sealed one stays local.
+        # One burst could therefore stay local as a whole, so the producer is paced.
+        steps = self.run_row("read", "steps.fill.count=30", "steps.fill.bytes_per_s=15MB",
+                             "steps.fill.in_flight=1", "steps.upload.duration=0s",
+                             "steps.upload.until=walrus_object_store_size_bytes>15M",
                              "steps.local retention.duration=1s", "steps.consume.max_bytes=5MB",
                              "steps.slow-object-store.delay=200ms")
         download, consume = steps["download-objects"], steps["consume"]
