@@ -34,8 +34,9 @@ inline constexpr ClusterVersion kClusterVersion3 = 3;
 inline constexpr ClusterVersion kClusterVersion4 = 4;
 inline constexpr ClusterVersion kClusterVersion5 = 5;
 inline constexpr ClusterVersion kClusterVersion6 = 6;
+inline constexpr ClusterVersion kClusterVersion7 = 7;
 // The highest version that this build supports.
-inline constexpr ClusterVersion kMaxClusterVersion = kClusterVersion6;
+inline constexpr ClusterVersion kMaxClusterVersion = kClusterVersion7;
 
 // The content of the metadata entry "cluster/version".
 struct VersionState {
