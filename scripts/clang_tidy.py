@@ -4,8 +4,9 @@
     clang_tidy.py BUILD_DIR [--jobs N] [FILE...]
 
 The files on that list predate this check and are exempt.  Take a file off the list when you rewrite
-it.  A clean file is not checked again until it, a project header that it includes, .clang-tidy or
-clang-tidy itself changes.
+it.  A clean file is not checked again until it, a project header that it includes, its compiler
+options, .clang-tidy or clang-tidy itself changes.  All clones share these results, which are kept
+in $XDG_CACHE_HOME/walrus/clang-tidy for 30 days after their last use.
 """
 
 import argparse
@@ -16,6 +17,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import time
 from concurrent.futures import ThreadPoolExecutor
 from functools import cache
 from pathlib import Path
@@ -57,8 +59,32 @@ def header_filter(files: list[str]) -> str:
     return f"(^|/)({headers})$" if headers else "^$"
 
 
-def fingerprint(path: str, tool: str, checked: list[str]) -> str:
-    digest = hashlib.sha256(f"{tool}\0{path}".encode())
+class CleanResults:
+    """The fingerprints of the files that had no finding, as one empty file each."""
+
+    KEPT_S = 30 * 86400
+
+    def __init__(self, directory: Path) -> None:
+        self.directory = directory
+        directory.mkdir(parents=True, exist_ok=True)
+        for entry in directory.iterdir():
+            if entry.stat().st_mtime < time.time() - self.KEPT_S:
+                entry.unlink(missing_ok=True)
+
+    def add(self, key: str) -> None:
+        (self.directory / key).touch()
+
+    def use(self, key: str) -> bool:
+        """Returns whether the fingerprint is known, and postpones its expiry."""
+        is_known = (self.directory / key).exists()
+        if is_known:
+            self.add(key)
+        return is_known
+
+
+def fingerprint(path: str, tool: str, flags: Flags, checked: list[str]) -> str:
+    options = " ".join(flags).replace(str(ROOT), "")
+    digest = hashlib.sha256(f"{tool}\0{options}\0{path}".encode())
     for included in sorted(closure(ROOT, path)):
         digest.update(f"\0{included}\0{included in checked}\0".encode())
         digest.update((ROOT / included).read_bytes())
@@ -115,24 +141,26 @@ def main() -> int:
     for path in gone:
         print(f"{OLDER.name}: {path} does not exist; remove or correct its line")
     wanted = [path.resolve().relative_to(ROOT).as_posix() for path in options.files]
-    files = wanted or [path for path in existing if path not in older]
+    checked = [path for path in existing if path not in older or path in wanted]
+    files = wanted or checked
 
     version = subprocess.run([CLANG_TIDY, "--version"], capture_output=True, check=True).stdout
-    tool = version.decode() + (ROOT / ".clang-tidy").read_text()
-    memory = build / "clang_tidy.clean"
-    clean = set(memory.read_text().split()) if memory.exists() else set()
-    units = {fingerprint(path, tool, files): path for path in translation_units(ROOT, files)}
-    todo = {path: key for key, path in units.items() if key not in clean}
-    headers, flags = header_filter(files), compile_flags(build, ROOT)
+    tool = re.sub(r"Host CPU:.*", "", version.decode()) + (ROOT / ".clang-tidy").read_text()
+    caches = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache")
+    clean = CleanResults(caches / "walrus" / "clang-tidy")
+    headers, flags = header_filter(checked), compile_flags(build, ROOT)
+    units = {path: fingerprint(path, tool, flags.get(path, ()), checked)
+             for path in translation_units(ROOT, files)}
+    todo = {path: key for path, key in units.items() if not clean.use(key)}
     failed = len(todo)
     with ThreadPoolExecutor(options.jobs) as pool:
         for passed, findings in pool.map(
                 lambda paths: check(paths, flags.get(paths[0], ()), build, headers),
                 batches(list(todo), flags)):
-            clean |= {todo[path] for path in passed}
+            for path in passed:
+                clean.add(todo[path])
             failed -= len(passed)
             print(findings, end="", flush=True)
-    memory.write_text("\n".join(sorted(clean if wanted else clean & units.keys())) + "\n")
     print(f"clang-tidy: {len(files)} files, {len(todo)} checked now, {failed} not clean")
     return 1 if failed or gone else 0
 

@@ -1,5 +1,6 @@
 """Which files clang-tidy is run on, and in which headers it reports."""
 
+import os
 import re
 import tempfile
 import unittest
@@ -22,6 +23,23 @@ class Selection(unittest.TestCase):
         self.assertTrue(re.search(pattern, "/clone/walrus/b.h"))
         self.assertFalse(re.search(pattern, "/clone/walrus/old.h"))
         self.assertFalse(re.search(clang_tidy.header_filter(["a.cc"]), "/clone/walrus/old.h"))
+
+
+class Cache(unittest.TestCase):
+    def test_a_result_outlives_the_run_until_it_is_unused_for_long(self):
+        with tempfile.TemporaryDirectory() as directory:
+            first = clang_tidy.CleanResults(Path(directory))
+            first.add("recent")
+            first.add("old")
+            os.utime(Path(directory) / "old", (0, 0))
+            second = clang_tidy.CleanResults(Path(directory))
+            self.assertEqual([second.use(key) for key in ("recent", "old", "new")],
+                             [True, False, False])
+
+    def test_other_compiler_options_need_another_check(self):
+        keys = {clang_tidy.fingerprint("walrus/base/result.h", "", flags, [])
+                for flags in ((), ("-DWALRUS_DEFECTS",))}
+        self.assertEqual(len(keys), 2)
 
 
 if __name__ == "__main__":
