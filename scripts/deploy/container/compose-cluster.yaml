@@ -2,7 +2,7 @@
 #   docker compose -f scripts/deploy/container/compose-cluster.yaml up -d
 #   kcat -L -b 127.0.0.1:9092,127.0.0.1:9093,127.0.0.1:9094
 x-node: &node
-  image: walrus:0.4.0
+  image: walrus:0.5.0
   build:
     context: ../../..
     dockerfile: scripts/deploy/container/Containerfile

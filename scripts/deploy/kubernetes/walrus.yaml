@@ -107,7 +107,7 @@ spec:
             matchLabels: {app: walrus}
       containers:
         - name: walrus
-          image: walrus:0.4.0
+          image: walrus:0.5.0
           imagePullPolicy: IfNotPresent
           command: [/usr/libexec/walrus/walrus-member]
           args: [walrus-0.walrus, walrus-1.walrus, walrus-2.walrus]
