@@ -29,6 +29,7 @@ enum class StepAction {
     kDescribeTransactions,
     kDeleteGroups,
     kShareConsume,
+    kAlterTopics,
     // The harness does the rest itself.
     kCreateTopics,
     kDeleteTopics,

@@ -107,6 +107,7 @@ std::string_view step_action_name(StepAction action) {
         "describe-transactions",
         "delete-groups",
         "share-consume",
+        "alter-topics",
         "create-topics",
         "delete-topics",
         "wait",

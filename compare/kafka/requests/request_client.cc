@@ -6,9 +6,32 @@
 #include "compare/kafka/requests/request_state.h"
 #include "compare/kafka/requests/share_client.h"
 #include "walrus/protocol/kafka/cluster_messages.h"
+#include "walrus/protocol/kafka/config_messages.h"
 
 namespace walrus::compare {
 namespace {
+
+// The value has no effect on a run, and is new each time, so that no broker can skip the change.
+Status alter_topics_step(const RequestState& state, const harness::StepCall& call) {
+    constexpr std::int8_t kTopicResourceType = 2;
+    ClusterClient client(state.options, call.topics);
+    const auto brokers = client.brokers();
+    if (!brokers) return brokers.error();
+    for (const std::string& name : call.topics.names) {
+        const std::uint64_t begin_ns = now_ns();
+        const kafka::ConfigOperation change{.name = "delete.retention.ms",
+                                            .value = std::to_string(begin_ns)};
+        const kafka::IncrementalAlterConfigsRequest request{{{kTopicResourceType, name, {change}}}};
+        const auto response =
+            client.ask<kafka::IncrementalAlterConfigsResponse>(brokers->front(), request, 0);
+        if (!response) return response.error();
+        for (const kafka::AlteredResource& topic : response->responses)
+            WALRUS_RETURN_IF_ERROR(
+                status_of_code(topic.error, kafka::ApiKey::kIncrementalAlterConfigs));
+        call.completed(now_ns() - begin_ns, 0);
+    }
+    return {};
+}
 
 class KafkaRequestClient final : public harness::RequestClient {
 public:
@@ -51,6 +74,7 @@ public:
             case kDescribeGroups:
             case kDeleteGroups: return administer_groups_step(state_, call);
             case kDescribeTransactions: return describe_transactions_step(state_, call);
+            case kAlterTopics: return alter_topics_step(state_, call);
             default: return Error{Errc::kUnsupported, "the action sends no requests"};
         }
     }

@@ -57,6 +57,7 @@ class Steps(unittest.TestCase):
             { do = "kill", brokers = "controller" },
             { do = "produce", name = "failover", stalls = true },
             { do = "start" }, { do = "heartbeat" }, { do = "describe-groups" },
+            { do = "alter-topics" },
             { do = "describe-transactions", metrics = ["walrus_transactional_ids"] },
             { do = "transact", count = 5 }, { do = "consume" }, { do = "delete-groups" }""",
                                'nodes = 3, compression = "lz4"', "quorum-disk")
