@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Builds walrusd as it was at an earlier commit, and prints the path of the program.  The upgrade
-# tests run it beside the current build.  It is not optimised, so do not measure it.
+# tests run it beside the current build.  It has the options of the preset gate, so the compiler
+# cache already has the modules that have not changed since then.
 #   build_release.sh COMMIT
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
@@ -16,15 +17,14 @@ if ! commit=$(git rev-parse --quiet --verify "$1^{commit}"); then
 fi
 
 source=$PWD/build/releases/$commit
-program=$source/build/fast/walrus/node/walrusd
+program=$source/build/gate/walrus/node/walrusd
 if [[ ! -x $program ]]; then
     mkdir -p "$source"
     git archive "$commit" | tar -x -C "$source"
     (
         cd "$source"
-        cmake --preset gate -B build/fast -D CMAKE_CXX_FLAGS_RELWITHDEBINFO=-O0 \
-            -D WALRUS_COLD_FLAGS=-O0 -D WALRUS_BUILD_BENCH=OFF -D WALRUS_BUILD_HARNESS=OFF
-        cmake --build build/fast --target walrusd
+        cmake --preset gate -D WALRUS_BUILD_BENCH=OFF -D WALRUS_BUILD_HARNESS=OFF
+        cmake --build build/gate --target walrusd
     ) >&2
 fi
 echo "$program"

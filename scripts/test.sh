@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Builds and runs the tests of the rooms that you have changed.
 #   test.sh [--preset P] [--help] FOLDER... [-- arguments of the test programs]
-#     --preset P   of CMakePresets.json (default: release)
+#     --preset P   of CMakePresets.json (default: gate, whose objects scripts/check.sh uses too)
 # Examples:
 #   scripts/test.sh walrus/wal
 #   scripts/test.sh walrus/broker walrus/node/kafka
@@ -9,7 +9,7 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
-preset=release
+preset=gate
 folders=()
 while [[ $# -gt 0 ]]; do
     case $1 in

@@ -14,8 +14,8 @@ walrus_test(walrus_sim_broker_test LABEL sim
             DEPS walrus_broker_simulator ${allocator})
 
 # The same simulation with the known bugs of broker/mutants.h.  Only the sources that have one are
-# compiled a second time.  The linker prefers these copies to the library's, provided that each
-# source is an object of its own there, so the sources are left out of the library's unity build.
+# compiled a second time.  The linker prefers these copies to the library's, provided that they
+# share no object with other sources there, so they form a batch of their own.
 set(mutated_sources
   compaction/key_sieve.cc groups/consumer_group.cc groups/groups.cc
   partition/partition_reader.cc partition/partition_transactions.cc transactions/transaction.cc
@@ -24,13 +24,13 @@ set(mutated_sources
   share/share_partition.cc)
 list(TRANSFORM mutated_sources PREPEND ${PROJECT_SOURCE_DIR}/walrus/broker/)
 set_source_files_properties(${mutated_sources} TARGET_DIRECTORY walrus_broker
-                            PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+                            PROPERTIES WALRUS_BATCH mutated)
 walrus_test(walrus_sim_broker_mutants_test LABEL sim SOURCES sim_broker_mutants_test.cc
             DEPS walrus_broker_simulator ${allocator})
 target_sources(walrus_sim_broker_mutants_test PRIVATE ${mutated_sources})
 target_compile_definitions(walrus_sim_broker_mutants_test PRIVATE WALRUS_BROKER_MUTANTS)
 if(WALRUS_UNITY)
-  set_target_properties(walrus_sim_broker_mutants_test PROPERTIES WALRUS_BATCH_SIZE 12)
+  set_target_properties(walrus_sim_broker_mutants_test PROPERTIES WALRUS_BATCH_SIZE 16)
 endif()
 
 # The known bugs of cluster/metadata/mutants.h that cost progress.  The linker prefers the objects
