@@ -28,7 +28,7 @@ walrus_room(broker
           remote/tiering_plan.h
           share/share_config.h share/share_context.h share/share_coordinator.h share/share_group.h
           share/share_groups.h share/share_options.h share/share_request.h share/share_sessions.h
-          share/state_writer.h
+          share/state_writer.h groups/group_operations.h
   SOURCES partition/abort_search.cc groups/assignments.cc groups/target_assignment.cc
           partition/batch_cursor.cc call_codec.cc cluster_broker.cc topics/cluster_configs.cc
           compaction/compaction.cc compaction/compaction_plan.cc compaction/compactor.cc
@@ -68,6 +68,7 @@ walrus_room(broker
           share/share_context.cc share/share_coordinator.cc share/share_exchange.cc
           share/share_group.cc share/share_groups.cc share/share_partition.cc
           share/share_sessions.cc share/state_writer.cc
+          groups/group_operations.cc share/share_operations.cc
   DEPS    walrus::base walrus::cluster_member walrus::cluster_segments walrus::env walrus::net
           walrus::objectstore walrus::protocol walrus::records walrus::wal
   PRIVATE_DEPS fmt::fmt
@@ -88,7 +89,7 @@ walrus_room(broker
           groups/migration/protocol_change_test.cc transactions/epoch_bump_test.cc
           topics/topics_test.cc shards/shards_test.cc
           remote/object_format_test.cc remote/tiering_test.cc remote/restore_test.cc
-          share/share_test.cc
+          share/share_test.cc groups/group_operations_test.cc
   TEST_DEPS walrus::testing
   FUZZERS call_fuzz.cc compaction/compaction_fuzz.cc transactions/transaction_fuzz.cc
           upgrade/offset_record_fuzz.cc

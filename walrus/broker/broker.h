@@ -340,6 +340,8 @@ public:
                          StatusCallback done) = 0;
     // May this node coordinate groups?  kNotLeader: another one does; kBusy: it will in a moment.
     virtual Status coordinates() const = 0;
+    // Returns true while the group or some of its offsets are being deleted or reset.
+    virtual bool has_running_operation(std::string_view group) const = 0;
 };
 
 }  // namespace walrus::broker

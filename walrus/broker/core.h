@@ -22,6 +22,7 @@
 
 namespace walrus::broker {
 
+class GroupOperations;
 class ImplicitAdds;
 class ReadLeases;
 class RemoteReader;
@@ -56,6 +57,7 @@ struct Core {
     std::vector<ShardClient*> shards = {};  // The first is the main shard.
     TrimQueue* trims = nullptr;
     ImplicitAdds* implicit_adds = nullptr;
+    GroupOperations* group_operations = nullptr;
     RemoteStorage* remote_storage = nullptr;  // Only on the main loop, with an object store.
     // Appends that partitions hold back or pass on to their leaders, and PUTs.
     WaitingRoom::Total waiting_bytes = std::make_shared<std::atomic<std::uint64_t>>();

@@ -18,6 +18,10 @@ inline std::string group_note(std::string_view group) {
 
 // A part of a large group's metadata (broker/groups/kept_groups.h).
 inline constexpr std::string_view kGroupChunkNotes = "group-chunk/";
+// An unfinished operation on a group (broker/groups/group_operations.h).  These entries do not use
+// the budget of the groups, so that a group can be deleted when that budget is exhausted.
+inline constexpr std::string_view kGroupOperationNotes = "cluster/group-operation/";
+inline constexpr std::string_view kGroupOperationChunkNotes = "cluster/group-operation-chunk/";
 
 // A transactional id and what it is doing (broker/transactions/transaction.h).
 inline constexpr std::string_view kTransactionNotes = "transaction/";

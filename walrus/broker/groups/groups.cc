@@ -90,6 +90,11 @@ ErrorCode GroupCoordinator::refusal() const {
                                               : ErrorCode::kCoordinatorNotAvailable;
 }
 
+ErrorCode GroupCoordinator::refusal(std::string_view group) const {
+    return offsets_.has_running_operation(group) ? ErrorCode::kCoordinatorLoadInProgress
+                                                 : refusal();
+}
+
 void GroupCoordinator::load(std::string_view name) {
     if (groups_.contains(name) || consumer_groups_.contains(name)) return;
     const std::string bytes = offsets_.kept_group(name);
@@ -172,7 +177,7 @@ ErrorCode GroupCoordinator::check(const JoinRequest& request) {
 }
 
 void GroupCoordinator::join(JoinRequest request, JoinCallback done, const TopicView& view) {
-    ErrorCode error = refusal();
+    ErrorCode error = refusal(request.group);
     if (error == ErrorCode::kNone) error = check(request);
     if (error == ErrorCode::kNone) downgrade_if_classic(request.group);
     if (error == ErrorCode::kNone && !close_consumer_group(request.group)) {
@@ -242,7 +247,7 @@ ErrorCode GroupCoordinator::check_commit(const MemberIdentity& who,
                                          const std::vector<OffsetCommit>& offsets) {
     if (who.group.empty() || who.group.size() > world_->options.max_id_bytes)
         return ErrorCode::kInvalidGroupId;
-    if (const ErrorCode error = refusal(); error != ErrorCode::kNone) return error;
+    if (const ErrorCode error = refusal(who.group); error != ErrorCode::kNone) return error;
     if (mutant_on(Mutant::kCommitNotChecked)) return ErrorCode::kNone;
     if (const ConsumerGroup* group = consumer_group(who.group))
         return group->check_commit(who, offsets);
@@ -255,7 +260,7 @@ ErrorCode GroupCoordinator::check_commit(const MemberIdentity& who,
 // A producer cannot wait for the end of a rebalance.
 ErrorCode GroupCoordinator::check_transactional_commit(const MemberIdentity& who,
                                                        const std::vector<OffsetCommit>& offsets) {
-    if (who.generation < 0 && who.member_id.empty() && !who.instance_id) return refusal();
+    if (who.generation < 0 && who.member_id.empty() && !who.instance_id) return refusal(who.group);
     const ErrorCode error = check_commit(who, offsets);
     return error == ErrorCode::kRebalanceInProgress ? ErrorCode::kNone : error;
 }
@@ -288,7 +293,7 @@ std::optional<GroupDescription> GroupCoordinator::describe(std::string_view name
 }
 
 void GroupCoordinator::remove(std::string_view name, std::function<void(ErrorCode)> done) {
-    if (const ErrorCode error = refusal(); error != ErrorCode::kNone) return done(error);
+    if (const ErrorCode error = refusal(name); error != ErrorCode::kNone) return done(error);
     // "": the text protocol's.
     if (name.empty()) return done(ErrorCode::kInvalidGroupId);
     if (!summary(name) && !offsets_.has_pending_offsets(name))
@@ -303,7 +308,7 @@ void GroupCoordinator::remove(std::string_view name, std::function<void(ErrorCod
 
 void GroupCoordinator::forget_offsets(std::string_view name, std::vector<TopicPartition> places,
                                       std::function<void(ErrorCode, std::vector<ErrorCode>)> done) {
-    ErrorCode error = refusal();
+    ErrorCode error = refusal(name);
     if (error == ErrorCode::kNone && name.empty()) error = ErrorCode::kInvalidGroupId;
     if (error == ErrorCode::kNone && !describe(name)) error = ErrorCode::kGroupIdNotFound;
     const Group* group = error == ErrorCode::kNone ? find(name) : nullptr;
@@ -379,7 +384,7 @@ GroupUsage GroupCoordinator::usage(const std::string& name) {
 }
 
 void GroupCoordinator::release(const std::string& name) {
-    if (refusal() != ErrorCode::kNone) return;
+    if (refusal(name) != ErrorCode::kNone) return;
     load(name);
     const bool is_loaded = groups_.contains(name) || consumer_groups_.contains(name);
     if (is_loaded && !world_->idle.contains(name)) return;

@@ -42,6 +42,8 @@ public:
 
     // kNone: groups are coordinated here (OffsetStore::coordinates()); else every call says this.
     ErrorCode refusal() const;
+    // Also returns a retriable error while the group's offsets are being deleted or reset.
+    ErrorCode refusal(std::string_view group) const;
     // Forgets what is not kept, as a restart would: this node begins or ends to coordinate.
     void forget_members();
 

@@ -71,7 +71,7 @@ bool GroupCoordinator::close_consumer_group(std::string_view name) {
 
 void GroupCoordinator::heartbeat(ConsumerHeartbeat beat, const TopicView& view,
                                  std::function<void(const ConsumerAnswer&)> done) {
-    ErrorCode error = refusal();
+    ErrorCode error = refusal(beat.who.group);
     if (error == ErrorCode::kNone) error = check(beat);
     if (error == ErrorCode::kNone) error = open_consumer_group(beat.who, view);
     if (error != ErrorCode::kNone) return done({error});

@@ -7,7 +7,6 @@
 
 #include "walrus/base/wire.h"
 #include "walrus/broker/groups/group_types.h"
-#include "walrus/broker/notes.h"
 #include "walrus/broker/outcomes.h"
 
 namespace walrus::broker {
@@ -20,17 +19,12 @@ constexpr std::size_t kMaxInlineImageBytes = 4 << 10;
 constexpr std::size_t kGroupChunkBytes = 64 << 10;
 constexpr std::size_t kChunkDeletionBytes = 32 << 10;
 
-std::string chunk_prefix(std::string_view group) {
-    return fmt::format("{}{}/{}/", kGroupChunkNotes, group.size(), group);
-}
-
 std::string chunk_name(std::string_view prefix, std::uint64_t number) {
     return fmt::format("{}{:016x}", prefix, number);
 }
 
 // Returns a number above those of all chunks of the group, including abandoned ones.
-std::uint64_t unused_chunk_number(const cluster::ClusterData& data, std::string_view group) {
-    const std::string prefix = chunk_prefix(group);
+std::uint64_t unused_chunk_number(const cluster::ClusterData& data, std::string_view prefix) {
     auto last = data.notes.upper_bound(chunk_name(prefix, UINT64_MAX));
     if (last == data.notes.begin() || !(--last)->first.starts_with(prefix)) return 0;
     const std::string_view digits = std::string_view(last->first).substr(prefix.size());
@@ -72,6 +66,14 @@ std::string KeptGroups::encode_range(ChunkRange range) {
     return text;
 }
 
+std::string KeptGroups::entry_name(std::string_view group) const {
+    return std::string(entries_).append(group);
+}
+
+std::string KeptGroups::chunk_prefix(std::string_view group) const {
+    return fmt::format("{}{}/{}/", chunks_, group.size(), group);
+}
+
 void KeptGroups::keep(std::string_view group, std::string image, StatusCallback done) {
     if (core_.member == nullptr) return done(broker_closed());
     if (group.size() > cluster::kMaxNameBytes)
@@ -110,7 +112,7 @@ void KeptGroups::enqueue(std::string_view group, Write write) {
 
 void KeptGroups::start(const std::string& group) {
     Writes& writes = writes_.at(group);
-    const cluster::KeptNote& entry = core_.state().note(group_note(group));
+    const cluster::KeptNote& entry = core_.state().note(entry_name(group));
     writes = {.current = std::move(writes.next), .version = entry.version};
     Write& write = writes.current;
     if (write.replaces ? write.bytes == entry.text : write.bytes.empty()) return finish(group, {});
@@ -124,7 +126,7 @@ void KeptGroups::start(const std::string& group) {
         write.replaces = true;
     }
     writes.is_inline = write.bytes.size() <= kMaxInlineImageBytes || !stores_chunks(core_);
-    const std::uint64_t unused = unused_chunk_number(core_.state().data(), group);
+    const std::uint64_t unused = unused_chunk_number(core_.state().data(), chunk_prefix(group));
     writes.chunks = {unused, unused};
     send(group);
 }
@@ -147,7 +149,7 @@ void KeptGroups::send(const std::string& group) {
         std::string text = encode_range({});
         if (has_all_bytes && (is_last || !bytes.empty()))
             text = writes.is_inline ? bytes : encode_range(writes.chunks);
-        notes.push_back({group_note(group), std::move(text), writes.version});
+        notes.push_back({entry_name(group), std::move(text), writes.version});
     }
     auto on_result = [this, group, is_last,
                       writes_entry](const Result<cluster::CommandResult>& result) {
@@ -204,7 +206,7 @@ std::string KeptGroups::find(std::string_view group) const {
         const Write& last = writes.next.done.empty() ? writes.current : writes.next;
         if (!writes.is_fenced && last.replaces && last.bytes.empty()) return {};
     }
-    const std::string& text = core_.state().note(group_note(group)).text;
+    const std::string& text = core_.state().note(entry_name(group)).text;
     const std::optional<ChunkRange> range = decode_range(text);
     if (!range) return text;
     const std::string prefix = chunk_prefix(group);
@@ -220,9 +222,9 @@ std::string KeptGroups::find(std::string_view group) const {
 std::optional<std::string> KeptGroups::group_after(std::string_view after) const {
     if (core_.member == nullptr) return std::nullopt;
     const auto& notes = core_.state().data().notes;
-    const auto next = notes.upper_bound(group_note(after));
-    if (next == notes.end() || !next->first.starts_with(kGroupNotes)) return std::nullopt;
-    return next->first.substr(kGroupNotes.size());
+    const auto next = notes.upper_bound(entry_name(after));
+    if (next == notes.end() || !next->first.starts_with(entries_)) return std::nullopt;
+    return next->first.substr(entries_.size());
 }
 
 void KeptGroups::controller_changed() {

@@ -25,7 +25,9 @@ namespace walrus::broker {
 // the metadata exceeds its limit.  After an error, the caller must replace before it appends again.
 class KeptGroups {
 public:
-    explicit KeptGroups(Core& core) : core_(core) {}
+    // The names of the groups' entries and of their chunks begin with these two constants.
+    KeptGroups(Core& core, std::string_view entries, std::string_view chunks)
+        : core_(core), entries_(entries), chunks_(chunks) {}
 
     // Replaces the group's metadata.  An empty `image` deletes it.
     void keep(std::string_view group, std::string image, StatusCallback done);
@@ -66,6 +68,8 @@ private:
     static std::optional<ChunkRange> decode_range(std::string_view text);
     static std::string encode_range(ChunkRange range);
 
+    std::string entry_name(std::string_view group) const;
+    std::string chunk_prefix(std::string_view group) const;
     // Merges the write into those that wait, and starts it if none is in flight.
     void enqueue(std::string_view group, Write write);
     // Makes the waiting write the current one, and decides where its bytes go.
@@ -79,6 +83,8 @@ private:
     void finish(const std::string& group, const Status& status);
 
     Core& core_;
+    const std::string_view entries_;
+    const std::string_view chunks_;
     std::map<std::string, Writes, std::less<>> writes_;
 };
 

@@ -46,6 +46,13 @@ void OffsetWriter::submit(cluster::GroupOffsetChanges changes, StatusCallback do
     flush();
 }
 
+void OffsetWriter::drain(const std::string& group, StatusCallback done) {
+    if (!is_in_flight_) return done({});
+    queued_.push_back({{.group = group},
+                       kBytesPerGroup + group.size(),
+                       std::make_shared<Completion>(Completion{std::move(done), 1})});
+}
+
 void OffsetWriter::fail_queued(const Error& error) {
     for (const Part& part : std::exchange(queued_, {})) end_part(*part.completion, error);
 }

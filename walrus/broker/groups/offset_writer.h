@@ -27,6 +27,8 @@ public:
     // Queues the changes.  They are durable when `done` reports success.  Changes without a guard
     // get their `observed_index` when they are proposed.
     void submit(cluster::GroupOffsetChanges changes, StatusCallback done);
+    // Calls `done` after the changes that were submitted earlier have ended.
+    void drain(const std::string& group, StatusCallback done);
     // Fails the changes that have not been proposed yet.
     void fail_queued(const Error& error);
 

@@ -12,6 +12,7 @@
 #include "walrus/broker/groups/group_types.h"
 #include "walrus/broker/notes.h"
 #include "walrus/broker/outcomes.h"
+#include "walrus/broker/share/share_operations.h"
 #include "walrus/broker/topics/topic_names.h"
 #include "walrus/broker/transactions/transaction_coordinator.h"
 
@@ -66,6 +67,15 @@ struct ClusterOffsets::Job {
         if (--parts_left == 0) done(std::move(status));
     }
 };
+
+ClusterOffsets::ClusterOffsets(Core& core, TransactionCoordinator& transactions)
+    : core_(core),
+      transactions_(transactions),
+      kept_(core, kGroupNotes, kGroupChunkNotes),
+      writer_(core),
+      operations_(core, std::bind_front(&ClusterOffsets::plan, this)) {
+    core_.group_operations = &operations_;
+}
 
 ClusterOffsets::~ClusterOffsets() {
     core_.loop.cancel(retry_);
@@ -276,38 +286,58 @@ void ClusterOffsets::acquire(std::string_view group, std::string_view topic, std
     });
 }
 
-// The cursors are looked up last, because a transaction may create some until its offsets are gone.
+bool ClusterOffsets::deletes_atomically(std::string_view group, std::size_t count) const {
+    return count <= kOffsetsPerPage && !transactions_.is_loading() && !has_pending_offsets(group);
+}
+
 void ClusterOffsets::forget_group(std::string_view group, StatusCallback done) {
-    const std::string consumer(group);
-    const auto on_discarded = [this, consumer, done](const Status& status) {
-        if (!status || core_.member == nullptr) return done(status ? broker_closed() : status);
-        delete_cursors(consumer, partitions_of(consumer), done);
-    };
-    kept_.keep(group, "", [this, consumer, on_discarded](const Status& status) {
-        status ? discard_pending(consumer, std::nullopt, on_discarded) : on_discarded(status);
-    });
+    const bool is_atomic =
+        kept_.find(group).empty() && deletes_atomically(group, partitions_of(group).size());
+    operations_.run(std::string(group), {GroupOperation::Kind::kDeleteGroup}, is_atomic,
+                    std::move(done));
 }
 
 void ClusterOffsets::forget_offsets(std::string_view group, std::vector<TopicPartition> places,
                                     StatusCallback done) {
-    const std::string consumer(group);
-    std::vector<cluster::TopicId> topics;
+    if (core_.member == nullptr) return done(broker_closed());
+    const std::string name(group);
+    std::vector<cluster::TopicId> partitions;
     for (const TopicPartition& place : places)
         if (const cluster::Topic* topic = core_.find(place.topic, place.partition))
-            topics.push_back(topic->id);
-    discard_pending(consumer, topics,
-                    [this, consumer, topics, done = std::move(done)](const Status& status) {
-                        if (!status || core_.member == nullptr)
-                            return done(status ? broker_closed() : status);
-                        delete_cursors(consumer, topics, done);
-                    });
+            partitions.push_back(topic->id);
+    // The group may have members, whose commits need not wait for a single command.
+    if (deletes_atomically(group, partitions.size()))
+        return delete_cursors(name, partitions, std::move(done));
+    GroupOperation operation{GroupOperation::Kind::kDeleteOffsets};
+    for (const cluster::TopicId id : partitions) operation.offsets[id] = GroupOperation::kDeleted;
+    operations_.run(name, operation, false, std::move(done));
+}
+
+GroupSteps ClusterOffsets::plan(const std::string& group, const GroupOperation& operation) {
+    if (operation.kind == GroupOperation::Kind::kDeleteGroup)
+        // The offsets are looked up last, because earlier commits and transactions may add some.
+        return {[this, group](const StatusCallback& done) { kept_.keep(group, "", done); },
+                [this, group](const StatusCallback& done) {
+                    discard_pending(group, std::nullopt, done);
+                },
+                [this, group](const StatusCallback& done) { writer_.drain(group, done); },
+                [this, group](const StatusCallback& done) {
+                    delete_cursors(group, partitions_of(group), done);
+                }};
+    if (operation.kind != GroupOperation::Kind::kDeleteOffsets)
+        return plan_share_operation(core_, group, operation);
+    std::vector<cluster::TopicId> ids;
+    ids.reserve(operation.offsets.size());
+    for (const auto& [id, offset] : operation.offsets) ids.push_back(id);
+    return {[this, group, ids](const StatusCallback& done) { discard_pending(group, ids, done); },
+            [this, group, ids](const StatusCallback& done) { delete_cursors(group, ids, done); }};
 }
 
 void ClusterOffsets::expire_offsets(std::string_view group,
                                     const std::vector<TopicPartition>& places,
                                     std::function<void(const Result<std::size_t>&)> done) {
     if (core_.member == nullptr) return done(broker_closed());
-    if (!uses_writer(group) || transactions_.is_loading())
+    if (!uses_writer(group) || transactions_.is_loading() || operations_.is_running(group))
         return done(Error{Errc::kBusy, "cannot expire offsets: the coordinator is not ready"});
     cluster::GroupOffsetChanges changes{.group = std::string(group),
                                         .observed_index = core_.state().applied_index(),
@@ -369,6 +399,11 @@ void ClusterOffsets::delete_cursors(const std::string& group,
 }
 
 // --- looking ---
+
+// A group that was loaded during its deletion would stay in memory afterwards.
+std::string ClusterOffsets::kept_group(std::string_view group) const {
+    return operations_.is_deleting_consumer_group(group) ? "" : kept_.find(group);
+}
 
 std::optional<CommittedOffset> ClusterOffsets::committed(std::string_view group,
                                                          std::string_view topic,
@@ -491,6 +526,7 @@ Status ClusterOffsets::coordinates() const {
 void ClusterOffsets::controller_changed() {
     ++reign_;
     loaded_ = false;
+    operations_.stop({Errc::kFenced, "cannot change the group: the coordinator has changed"});
     kept_.controller_changed();
     // A commit that was proposed later could replace what the next coordinator has committed.
     writer_.fail_queued({Errc::kFenced, "cannot change offsets: the coordinator has changed"});
@@ -503,7 +539,7 @@ void ClusterOffsets::load() {
         if (reign != reign_ || core_.member == nullptr) return;
         if (status) {
             loaded_ = true;
-            return;
+            return operations_.resume();
         }
         core_.loop.cancel(retry_);
         retry_ = core_.loop.after_ms(kLoadRetryMs, [this, reign] {
@@ -515,6 +551,7 @@ void ClusterOffsets::load() {
 
 void ClusterOffsets::close() {
     ++reign_;
+    operations_.stop(broker_closed());
     kept_.close();
     writer_.fail_queued(broker_closed());
     for (Part& part : std::exchange(waiting_, {})) part.job->end_part(broker_closed());

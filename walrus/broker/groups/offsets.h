@@ -22,6 +22,7 @@
 
 #include "walrus/broker/broker.h"
 #include "walrus/broker/core.h"
+#include "walrus/broker/groups/group_operations.h"
 #include "walrus/broker/groups/kept_groups.h"
 #include "walrus/broker/groups/offset_writer.h"
 #include "walrus/net/seldom.h"
@@ -36,8 +37,7 @@ namespace walrus::broker {
 // kOutOfRange, kInvalidArgument, kResourceExhausted.
 class ClusterOffsets final : public OffsetStore {
 public:
-    ClusterOffsets(Core& core, TransactionCoordinator& transactions)
-        : core_(core), transactions_(transactions), kept_(core), writer_(core) {}
+    ClusterOffsets(Core& core, TransactionCoordinator& transactions);
     ~ClusterOffsets() override;
 
     void commit(std::string_view group, std::vector<OffsetCommit> offsets,
@@ -65,12 +65,15 @@ public:
     void keep_group(std::string_view group, std::string image, StatusCallback done) override {
         kept_.keep(group, std::move(image), std::move(done));
     }
-    std::string kept_group(std::string_view group) const override { return kept_.find(group); }
+    std::string kept_group(std::string_view group) const override;
     void append_group(std::string_view group, std::string_view bytes,
                       StatusCallback done) override {
         kept_.append(group, bytes, std::move(done));
     }
     Status coordinates() const override;
+    bool has_running_operation(std::string_view group) const override {
+        return operations_.is_running(group);
+    }
 
     // This node leads the metadata log, or no longer.
     void controller_changed();
@@ -96,6 +99,10 @@ private:
     void flush();
     void on_flushed(std::vector<Part> parts, const Result<cluster::CommandResult>& result);
     void load();
+    // Returns true if one command is enough to delete `count` offsets of the group.
+    bool deletes_atomically(std::string_view group, std::size_t count) const;
+    // Returns the steps of an operation on a group of any type.
+    GroupSteps plan(const std::string& group, const GroupOperation& operation);
     // Removes the group's pending offsets from their transactions, in all partitions or in these.
     void discard_pending(const std::string& group,
                          const std::optional<std::vector<cluster::TopicId>>& partitions,
@@ -107,6 +114,7 @@ private:
     TransactionCoordinator& transactions_;
     KeptGroups kept_;
     OffsetWriter writer_;
+    GroupOperations operations_;
     net::Seldom log_limiter_;
     std::deque<Part> waiting_;  // To be agreed on.
     // Cursors that are being taken, and what is to be committed to them behind that, in its order.

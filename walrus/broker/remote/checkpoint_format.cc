@@ -51,10 +51,16 @@ Result<Manifest> decode_manifest(std::string_view bytes) {
 }
 
 bool belongs_in_checkpoint(std::string_view note) {
-    constexpr std::array<std::string_view, 9> kLeftOut = {
-        "transaction",          "producer/",       "group",
-        "listeners/",           "cluster/version", "cluster/rack/",
-        "cluster/transactions", kBucketClaimNote,  "cluster/lowered-"};
+    constexpr std::array<std::string_view, 10> kLeftOut = {"transaction",
+                                                           "producer/",
+                                                           "group",
+                                                           "listeners/",
+                                                           "cluster/version",
+                                                           "cluster/rack/",
+                                                           "cluster/transactions",
+                                                           kBucketClaimNote,
+                                                           "cluster/lowered-",
+                                                           "cluster/group-operation"};
     // The states of share groups are written with their partitions.
     if (note.starts_with("share-")) return note.starts_with(cluster::kShareGroupNotes);
     return std::ranges::none_of(kLeftOut,

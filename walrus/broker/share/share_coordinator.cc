@@ -5,21 +5,29 @@
 #include <tuple>
 #include <utility>
 
-#include "walrus/base/text.h"
 #include "walrus/broker/call_codec.h"
 #include "walrus/broker/partition/partition_view.h"
+#include "walrus/broker/share/share_operations.h"
 #include "walrus/broker/share/state_writer.h"
+#include "walrus/cluster/metadata/note_budget.h"
 #include "walrus/cluster/metadata/share_state.h"
 
 namespace walrus::broker {
 namespace {
 
-constexpr const char* kShareGroupText = "1";
+ErrorCode share_operation_error(const Status& status) {
+    if (status) return ErrorCode::kNone;
+    const Errc code = status.error().code;
+    return code == Errc::kNotLeader || code == Errc::kFenced ? ErrorCode::kNotCoordinator
+                                                             : ErrorCode::kCoordinatorNotAvailable;
+}
 
-void add_state_deletion(std::vector<cluster::Note>& notes, const std::string& group,
-                        cluster::TopicId partition) {
-    notes.push_back({cluster::share_state_note(group, partition)});
-    notes.push_back({cluster::share_use_note(partition, group)});
+// Returns true if the budget has space for `count` new states of the group.
+bool new_states_fit(const Core& core, const std::string& group, std::size_t count) {
+    constexpr std::size_t kChargedBytesPerEntry = 192;
+    const auto budget = cluster::note_budget(core.state(), cluster::NoteKind::kShareGroups);
+    return budget.used_bytes + 2 * count * (group.size() + kChargedBytesPerEntry) <=
+           budget.limit_bytes;
 }
 
 // Collects the high watermarks of the partitions, and reports after the last response.
@@ -100,16 +108,20 @@ void ShareCoordinator::store_members(const std::string& group,
         [this, group, weak = std::weak_ptr(loaded)] {
             const std::shared_ptr<Loaded> current = weak.lock();
             if (current == nullptr || !exists(group)) return;
+            // The entry must not outlive a deletion of the group.  The next sweep tries again.
+            current->is_storing = !context_.core.group_operations->is_running(group);
+            if (!current->is_storing) return;
             std::string text = current->group.stored();
             if (text.size() > kShareCommandBytes || !context_.admit_state(group)) text.clear();
-            write({{cluster::share_members_note(group), std::move(text)}},
-                  [this, group, weak, epoch = current->group.epoch()](ErrorCode error) {
-                      const std::shared_ptr<Loaded> written = weak.lock();
-                      if (written == nullptr) return;
-                      written->is_storing = false;
-                      if (error == ErrorCode::kNone) written->stored_epoch = epoch;
-                      if (error == ErrorCode::kNone) store_members(group, written);
-                  });
+            write_share_entries(
+                context_.core, {{cluster::share_members_note(group), std::move(text)}},
+                [this, group, weak, epoch = current->group.epoch()](const Status& status) {
+                    const std::shared_ptr<Loaded> written = weak.lock();
+                    if (written == nullptr) return;
+                    written->is_storing = false;
+                    if (status) written->stored_epoch = epoch;
+                    if (status) store_members(group, written);
+                });
         },
         kStoreDelayMs);
 }
@@ -117,6 +129,16 @@ void ShareCoordinator::store_members(const std::string& group,
 void ShareCoordinator::heartbeat(const ShareHeartbeat& beat,
                                  const ShareGroup::FindTopic& find_topic,
                                  std::function<void(const ShareHeartbeatResult&)> done) {
+    const auto repetition = [&]() -> Done {
+        return [this, beat, find_topic, done](ErrorCode error) {
+            error == ErrorCode::kNone ? heartbeat(beat, find_topic, done) : done({error});
+        };
+    };
+    if (GroupOperations& operations = *context_.core.group_operations;
+        operations.is_running(beat.group))
+        return operations.wait(beat.group, [repeat = repetition()](const Status& status) {
+            repeat(share_operation_error(status));
+        });
     const std::shared_ptr<Loaded> loaded = load(beat.group);
     // A running consumer joins again after UNKNOWN_MEMBER_ID, but fails after GROUP_ID_NOT_FOUND.
     if (loaded == nullptr && beat.epoch != ShareHeartbeat::kJoins)
@@ -126,11 +148,7 @@ void ShareCoordinator::heartbeat(const ShareHeartbeat& beat,
         if (!context_.admit_state(beat.group))
             return done({ErrorCode::kCoordinatorNotAvailable,
                          "the cluster has no space for further share groups"});
-        return write({{cluster::share_group_note(beat.group), kShareGroupText}},
-                     [this, beat, find_topic, done = std::move(done)](ErrorCode error) {
-                         error == ErrorCode::kNone ? heartbeat(beat, find_topic, done)
-                                                   : done({error});
-                     });
+        return run(beat.group, {GroupOperation::Kind::kResetShareOffsets}, 0, repetition());
     }
     const ShareConfig config = context_.config_of(beat.group);
     ShareHeartbeatResult result =
@@ -154,51 +172,17 @@ void ShareCoordinator::expire_members() {
 
 // --- stored states ---
 
-void ShareCoordinator::write(std::vector<cluster::Note> notes, Done done) {
-    write(std::make_shared<const std::vector<cluster::Note>>(std::move(notes)), 0, std::move(done));
-}
-
-// A command ends after an even number of entries, so that a state stays together with its index.
-void ShareCoordinator::write(std::shared_ptr<const std::vector<cluster::Note>> notes,
-                             std::size_t first, Done done) {
-    constexpr std::size_t kNotesPerWrite = 512;
-    if (!context_.is_open()) return done(ErrorCode::kCoordinatorNotAvailable);
-    if (first == notes->size()) return done(ErrorCode::kNone);
-    member::ClusterMember& member = *context_.core.cluster_member;
-    if (member.controller() != context_.core.self()) return done(ErrorCode::kNotCoordinator);
-    cluster::SetNotes command;
-    std::size_t end = first;
-    for (std::size_t bytes = 0; end < notes->size() && command.notes.size() < kNotesPerWrite &&
-                                (bytes < kShareCommandBytes || end % 2 == 1);
-         ++end) {
-        const cluster::Note& note = command.notes.emplace_back((*notes)[end]);
-        bytes += note.name.size() + note.text.size();
-    }
-    member.propose_in_term(
-        member.controller_term(), std::move(command),
-        [this, alive = std::weak_ptr(context_.core.alive), notes = std::move(notes), end,
-         done = std::move(done)](const Result<cluster::CommandResult>& result) {
-            if (alive.expired()) return;
-            if (result && result->applied()) return write(notes, end, done);
-            done(!result && result.error().code == Errc::kNotLeader
-                     ? ErrorCode::kNotCoordinator
-                     : ErrorCode::kCoordinatorNotAvailable);
-        });
-}
-
-std::vector<cluster::TopicId> ShareCoordinator::partitions_of(const std::string& group) const {
-    std::vector<cluster::TopicId> ids;
-    const auto& notes = context_.core.state().data().notes;
-    const std::string prefix = cluster::share_state_prefix(group);
-    for (auto at = notes.lower_bound(prefix); at != notes.end() && at->first.starts_with(prefix);
-         ++at)
-        ids.push_back(leading_number(std::string_view(at->first).substr(prefix.size())));
-    return ids;
+void ShareCoordinator::run(const std::string& group, const GroupOperation& operation,
+                           std::size_t partitions, Done done) {
+    if (!exists(group)) groups_.erase(group);  // A deleted group may still be in memory.
+    context_.core.group_operations->run(
+        group, operation, partitions <= share_partitions_per_command(group),
+        [done = std::move(done)](const Status& status) { done(share_operation_error(status)); });
 }
 
 std::vector<std::string> ShareCoordinator::topics_of(const std::string& group) const {
     std::set<std::string> topics;
-    for (const cluster::TopicId id : partitions_of(group))
+    for (const cluster::TopicId id : share_partitions_of(context_.core, group))
         if (const ClusterPartitionView* const partition = context_.find_partition(id))
             topics.insert(partition->place().name);
     return {topics.begin(), topics.end()};
@@ -220,7 +204,7 @@ void ShareCoordinator::describe_offsets(const std::string& group,
                               query->add_ends(answer.value_or(HighWatermarksAnswer()).offsets);
                           });
     };
-    for (const cluster::TopicId id : partitions_of(group)) {
+    for (const cluster::TopicId id : share_partitions_of(context_.core, group)) {
         const ClusterPartitionView* const partition = context_.find_partition(id);
         const cluster::Topic* const topic = core.topic(id);
         auto state = cluster::decode_share_state(
@@ -243,6 +227,8 @@ void ShareCoordinator::describe_offsets(const std::string& group,
 }
 
 ErrorCode ShareCoordinator::check_empty(const std::string& group) {
+    if (context_.core.group_operations->is_running(group))
+        return ErrorCode::kCoordinatorLoadInProgress;
     const ShareGroup* const found = find(group);
     if (found == nullptr) return ErrorCode::kGroupIdNotFound;
     return found->members().empty() ? ErrorCode::kNone : ErrorCode::kNonEmptyGroup;
@@ -250,54 +236,43 @@ ErrorCode ShareCoordinator::check_empty(const std::string& group) {
 
 void ShareCoordinator::reset_offsets(const std::string& group,
                                      const std::vector<ShareOffset>& offsets, Done done) {
-    if (check_empty(group) == ErrorCode::kNonEmptyGroup) return done(ErrorCode::kNonEmptyGroup);
-    const auto has_state = [&](const ShareOffset& each) {
-        const cluster::Topic* const topic =
-            context_.core.find(each.place.topic, each.place.partition);
-        return topic == nullptr ||
-               context_.core.state().note(cluster::share_state_note(group, topic->id)).version != 0;
-    };
-    if ((!exists(group) || !std::ranges::all_of(offsets, has_state)) &&
-        !context_.admit_state(group))
-        return done(ErrorCode::kPolicyViolation);
-    std::vector<cluster::Note> notes = {{cluster::share_group_note(group), kShareGroupText},
-                                        {cluster::share_members_note(group)}};
+    if (const ErrorCode error = check_empty(group);
+        error != ErrorCode::kNone && error != ErrorCode::kGroupIdNotFound)
+        return done(error);
+    const Core& core = context_.core;
+    GroupOperation reset{GroupOperation::Kind::kResetShareOffsets};
+    std::size_t new_states = 0;
     for (const ShareOffset& offset : offsets) {
-        const cluster::Topic* const topic =
-            context_.core.find(offset.place.topic, offset.place.partition);
+        const cluster::Topic* const topic = core.find(offset.place.topic, offset.place.partition);
         if (topic == nullptr) continue;
-        const cluster::ShareState state{.start = Offset{static_cast<std::uint64_t>(offset.start)}};
-        if (offset.start < 0) {
-            add_state_deletion(notes, group, topic->id);
-            continue;
-        }
-        notes.push_back({cluster::share_state_note(group, topic->id), encode(state)});
-        notes.push_back({cluster::share_use_note(topic->id, group), kShareGroupText});
+        reset.offsets[topic->id] =
+            offset.start < 0 ? GroupOperation::kDeleted : static_cast<std::uint64_t>(offset.start);
+        if (core.state().note(cluster::share_state_note(group, topic->id)).version == 0)
+            ++new_states;
     }
-    write(std::move(notes), std::move(done));
+    if ((!exists(group) || new_states > 0) &&
+        !(context_.admit_state(group) && new_states_fit(core, group, new_states)))
+        return done(ErrorCode::kPolicyViolation);
+    run(group, reset, reset.offsets.size(), std::move(done));
 }
 
 void ShareCoordinator::delete_offsets(const std::string& group,
                                       const std::vector<std::string>& topics, Done done) {
     if (const ErrorCode error = check_empty(group); error != ErrorCode::kNone) return done(error);
     const std::set<std::string> names(topics.begin(), topics.end());
-    std::vector<cluster::Note> notes;
-    for (const cluster::TopicId id : partitions_of(group)) {
+    GroupOperation reset{GroupOperation::Kind::kResetShareOffsets};
+    for (const cluster::TopicId id : share_partitions_of(context_.core, group)) {
         const ClusterPartitionView* const partition = context_.find_partition(id);
         if (partition != nullptr && names.contains(partition->place().name))
-            add_state_deletion(notes, group, id);
+            reset.offsets[id] = GroupOperation::kDeleted;
     }
-    write(std::move(notes), std::move(done));
+    run(group, reset, reset.offsets.size(), std::move(done));
 }
 
 void ShareCoordinator::remove(const std::string& group, Done done) {
     if (const ErrorCode error = check_empty(group); error != ErrorCode::kNone) return done(error);
-    std::vector<cluster::Note> notes;
-    for (const cluster::TopicId id : partitions_of(group)) add_state_deletion(notes, group, id);
-    notes.push_back({cluster::share_members_note(group)});
-    notes.push_back({cluster::share_group_note(group)});
-    groups_.erase(group);
-    write(std::move(notes), std::move(done));
+    run(group, {GroupOperation::Kind::kDeleteShareGroup},
+        share_partitions_of(context_.core, group).size(), std::move(done));
 }
 
 }  // namespace walrus::broker

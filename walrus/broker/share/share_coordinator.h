@@ -14,6 +14,7 @@
 
 namespace walrus::broker {
 
+struct GroupOperation;
 struct ShareContext;
 
 // The progress of a share group in one partition.
@@ -45,7 +46,8 @@ public:
     // Reports the partitions in which the group has a state, in the order of topics and indexes.
     void describe_offsets(const std::string& group,
                           std::function<void(std::vector<ShareOffset>)> done);
-    // These three fail with kNonEmptyGroup if the group has members.  They are not atomic.
+    // These three fail with kNonEmptyGroup if the group has members.  They fail with
+    // kCoordinatorLoadInProgress during another of them (groups/group_operations.h).
     // A reset creates the group if necessary, and forgets all deliveries in those partitions.
     void reset_offsets(const std::string& group, const std::vector<ShareOffset>& offsets,
                        Done done);
@@ -70,12 +72,10 @@ private:
     std::shared_ptr<Loaded> load(const std::string& group);
     // Stores changed members in the background.  A member that is missing after a failover rejoins.
     void store_members(const std::string& group, const std::shared_ptr<Loaded>& loaded);
-    std::vector<cluster::TopicId> partitions_of(const std::string& group) const;
     ErrorCode check_empty(const std::string& group);
-    // Writes the entries from `first` on, with as many commands as they need.
-    void write(std::shared_ptr<const std::vector<cluster::Note>> notes, std::size_t first,
-               Done done);
-    void write(std::vector<cluster::Note> notes, Done done);
+    // Runs an operation that changes the states of `partitions` partitions.
+    void run(const std::string& group, const GroupOperation& operation, std::size_t partitions,
+             Done done);
 
     ShareContext& context_;
     std::map<std::string, std::shared_ptr<Loaded>> groups_;

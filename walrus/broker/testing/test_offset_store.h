@@ -55,6 +55,7 @@ public:
         return true;
     }
     bool has_pending_offsets(std::string_view /*group*/) const override { return false; }
+    bool has_running_operation(std::string_view) const override { return false; }
     void forget_group(std::string_view group, StatusCallback done) override {
         write({.kind = OffsetRecordKind::kForgetGroup, .name = std::string(group)},
               std::move(done));

@@ -185,7 +185,8 @@ OffsetFetchGroupResponse committed_of(const Context& context, const Call& call,
     const Asker& asker = call.asker;
     OffsetFetchGroupResponse response{.group_id = asked.group_id};
     // The group "" is the shared cursor of the text protocol.
-    response.error = asked.group_id.empty() ? ErrorCode::kInvalidGroupId : context.groups.refusal();
+    response.error = asked.group_id.empty() ? ErrorCode::kInvalidGroupId
+                                            : context.groups.refusal(asked.group_id);
     if (!asker.may(Operation::kDescribe, Resource::kGroup, asked.group_id))
         response.error = ErrorCode::kGroupAuthorizationFailed;
     if (response.error == ErrorCode::kNone && asked.member_id && asked.member_epoch >= 0)

@@ -56,8 +56,9 @@ void describe_share_offsets(
     std::vector<wire::ShareGroupOffsets>& groups = answer->response.groups;
     while (groups.size() < queries->size()) {
         const std::string& name = (*queries)[groups.size()].group_id;
-        const ErrorCode error =
+        ErrorCode error =
             share_coordinator_error(context, answer->asker(), Operation::kDescribe, name);
+        if (error == ErrorCode::kNone) error = context.groups.refusal(name);
         groups.push_back({name, {}, error, share_error_message(error)});
         if (error != ErrorCode::kNone) continue;
         groups.back().error = ErrorCode::kCoordinatorNotAvailable;

@@ -1,0 +1,127 @@
+#include "walrus/broker/groups/group_operations.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "walrus/base/wire.h"
+#include "walrus/broker/notes.h"
+
+namespace walrus::broker {
+namespace {
+
+constexpr std::uint8_t kGroupOperationVersion = 1;
+constexpr std::uint64_t kGroupStepRetryMs = 100;
+
+}  // namespace
+
+constexpr GroupOperation::Kind last_of(GroupOperation::Kind) {
+    return GroupOperation::Kind::kResetShareOffsets;
+}
+
+template <class Io>
+void fields(Io& io, wire::Like<Io, GroupOperation>& operation) {
+    io(operation.kind, operation.offsets);
+}
+
+std::string encode_group_operation(const GroupOperation& operation) {
+    return wire::encode(kGroupOperationVersion, operation);
+}
+
+GroupOperations::GroupOperations(Core& core, Planner planner)
+    : core_(core),
+      planner_(std::move(planner)),
+      stored_(core, kGroupOperationNotes, kGroupOperationChunkNotes) {}
+
+void GroupOperations::run(const std::string& group, const GroupOperation& operation, bool is_atomic,
+                          StatusCallback done) {
+    if (core_.member == nullptr) return done(broker_closed());
+    if (is_running(group))
+        return done(Error{
+            Errc::kBusy,
+            fmt::format("cannot change group '{}': an earlier change has not finished", group)});
+    // An earlier release would ignore a stored operation, and let consumers use the group.  A later
+    // coordinator would then overwrite their offsets.
+    const bool is_stored =
+        !is_atomic && core_.state().cluster_version() >= cluster::kClusterVersion7;
+    GroupSteps steps = planner_(group, operation);
+    if (is_stored)
+        steps.emplace_front(
+            [this, group, bytes = encode_group_operation(operation)](StatusCallback next) {
+                stored_.keep(group, bytes, std::move(next));
+            });
+    start({.group = group,
+           .kind = operation.kind,
+           .steps = std::move(steps),
+           .is_stored = is_stored,
+           .waiting = {std::move(done)}});
+}
+
+void GroupOperations::resume() {
+    for (auto group = stored_.group_after(""); group; group = stored_.group_after(*group)) {
+        if (is_running(*group)) continue;
+        Running resumed{.group = *group, .is_stored = true, .is_decided = true};
+        // An operation whose last chunk is missing was never decided, so it is only deleted.
+        const std::string bytes = stored_.find(*group);
+        if (const auto operation = wire::decode<GroupOperation>(
+                kGroupOperationVersion, as_bytes(bytes), "group operation")) {
+            resumed.kind = operation->kind;
+            resumed.steps = planner_(*group, *operation);
+        }
+        start(std::move(resumed));
+    }
+}
+
+void GroupOperations::start(Running operation) {
+    if (operation.is_stored)
+        operation.steps.emplace_back([this, group = operation.group](StatusCallback next) {
+            stored_.keep(group, "", std::move(next));
+        });
+    const auto running = std::make_shared<Running>(std::move(operation));
+    running_.emplace(running->group, running);
+    run_step(running);
+}
+
+void GroupOperations::run_step(const std::weak_ptr<Running>& weak) {
+    const std::shared_ptr<Running> operation = weak.lock();
+    if (operation == nullptr || core_.member == nullptr) return;
+    const auto step = operation->steps.front();  // A step that ends immediately leaves the queue.
+    step([this, weak](const Status& status) {
+        if (const auto current = weak.lock()) on_step(current, status);
+    });
+}
+
+void GroupOperations::on_step(const std::shared_ptr<Running>& operation, const Status& status) {
+    GroupSteps& steps = operation->steps;
+    if (status) {
+        operation->is_decided = true;
+        steps.pop_front();
+        if (!steps.empty()) return run_step(operation);
+    }
+    if (status || !operation->is_stored) {
+        running_.erase(operation->group);
+    } else {
+        // The metadata has no space for the operation, so only its chunks remain to be deleted.
+        if (!operation->is_decided && status.error().code == Errc::kResourceExhausted)
+            steps.erase(steps.begin(), steps.end() - 1);
+        core_.later([this, weak = std::weak_ptr(operation)] { run_step(weak); }, kGroupStepRetryMs);
+    }
+    for (const StatusCallback& done : std::exchange(operation->waiting, {})) done(status);
+}
+
+bool GroupOperations::is_deleting_consumer_group(std::string_view group) const {
+    const auto found = running_.find(group);
+    return found != running_.end() && found->second->kind == GroupOperation::Kind::kDeleteGroup;
+}
+
+void GroupOperations::wait(const std::string& group, StatusCallback done) {
+    running_.at(group)->waiting.push_back(std::move(done));
+}
+
+void GroupOperations::stop(const Error& error) {
+    stored_.controller_changed();
+    for (const auto& [group, operation] : std::exchange(running_, {}))
+        for (const StatusCallback& done : operation->waiting) done(error);
+}
+
+}  // namespace walrus::broker
