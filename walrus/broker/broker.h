@@ -170,9 +170,12 @@ public:
     // Of the texts whose names begin with `prefix`, the rest of those.
     virtual std::vector<std::string> names(const std::string& prefix) const = 0;
     // `edit` makes the next text of the present one, and runs again when somebody else was faster.
-    // Durable when answered.  kTooLarge.
+    // Durable when answered.  kTooLarge.  kTimeout: the edit was applied once, or not at all.
     using Edit = std::function<Result<std::string>(std::string_view)>;
     virtual void write(std::string name, Edit edit, StatusCallback done) = 0;
+    // Waits until this broker has applied every metadata command that was committed before the
+    // call.  kTimeout: no controller has responded.
+    virtual void read_barrier(StatusCallback done) = 0;
 };
 
 // Where a partition is served.

@@ -46,14 +46,36 @@ public:
             return cluster::CommandBody(
                 cluster::SetNotes{{{name, *std::move(text), before.version}}});
         };
-        proposer_.propose(std::move(make), [name, done = std::move(done)](
-                                               const Result<cluster::CommandResult>& result) {
-            if (!result) return done(result.error());
-            done(result->applied() ? Status() : command_error(name, result->outcome));
-        });
+        // A second edit of the first edit's result would report that there was nothing to delete,
+        // or would undo a later change.
+        proposer_.propose_at_most_once(
+            std::move(make),
+            [name, done = std::move(done)](const Result<cluster::CommandResult>& result) {
+                if (!result) return done(result.error());
+                done(result->applied() ? Status() : command_error(name, result->outcome));
+            });
+    }
+    void read_barrier(StatusCallback done) override {
+        read_barrier_until(core_.loop.now_ms() + core_.options.patience_ms, std::move(done));
     }
 
 private:
+    // Repeats the barrier until it succeeds and this run of the broker is registered.
+    void read_barrier_until(std::uint64_t deadline_ms, StatusCallback done) {
+        constexpr std::uint64_t kBarrierRetryMs = 10;
+        if (core_.member == nullptr) return done(broker_closed());
+        if (core_.loop.now_ms() >= deadline_ms)
+            return done(Error{Errc::kTimeout,
+                              "this broker cannot reach the controller, so its metadata may be "
+                              "outdated; retry, or run `walrus-cli cluster status`"});
+        core_.member->read_barrier(
+            [this, deadline_ms, done = std::move(done)](const Status& status) {
+                if (status && edition() != 0) return done(status);
+                core_.later([this, deadline_ms, done] { read_barrier_until(deadline_ms, done); },
+                            kBarrierRetryMs);
+            });
+    }
+
     Core& core_;
     Proposer& proposer_;
 };

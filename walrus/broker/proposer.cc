@@ -33,6 +33,15 @@ void Proposer::propose(Make make, Done done) {
     attempt(number);
 }
 
+void Proposer::propose_at_most_once(Make make, Done done) {
+    if (core_.member == nullptr) return done(broker_closed());
+    jobs_.emplace(++last_, Job{.make = std::move(make),
+                               .done = std::move(done),
+                               .deadline_ms = core_.loop.now_ms() + core_.options.patience_ms,
+                               .repeats_after_timeout = false});
+    attempt(last_);
+}
+
 void Proposer::enqueue(Make make, Done done) {
     if (core_.member == nullptr) return done(broker_closed());
     jobs_.emplace(++last_, Job{.make = std::move(make),
@@ -75,6 +84,8 @@ void Proposer::attempt(std::uint64_t number) {
 void Proposer::on_result(std::uint64_t number, Result<cluster::CommandResult> result) {
     const auto job = jobs_.find(number);
     if (job == jobs_.end()) return;
+    if (!result && result.error().code == Errc::kTimeout && !job->second.repeats_after_timeout)
+        return end(number, std::move(result));
     const bool is_late = core_.loop.now_ms() >= job->second.deadline_ms;
     if (!may_be_mended(result) || is_late) return end(number, std::move(result));
     job->second.timer = core_.loop.after_ms(kProposeRetryMs, [this, number] { attempt(number); });

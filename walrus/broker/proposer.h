@@ -24,6 +24,8 @@ public:
 
     // Tries for the broker's patience.
     void propose(Make make, Done done);
+    // Does the same, but gives up after an unknown outcome, so at most one command is applied.
+    void propose_at_most_once(Make make, Done done);
     // Does the same for one of many commands, of which a few hundred are in flight at a time.  The
     // patience lasts as long as the commands before this one are being applied.
     void enqueue(Make make, Done done);
@@ -37,6 +39,7 @@ private:
         std::uint64_t deadline_ms = 0;
         net::TimerId timer = 0;
         bool was_enqueued = false;
+        bool repeats_after_timeout = true;
     };
 
     void start_enqueued();

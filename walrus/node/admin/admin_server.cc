@@ -15,8 +15,9 @@
 #include <utility>
 
 #include "walrus/base/clock.h"
-#include "walrus/broker/notes.h"
+#include "walrus/base/text.h"
 #include "walrus/node/admin/admin_documents.h"
+#include "walrus/node/admin/backup_endpoints.h"
 #include "walrus/node/admin/exposition.h"
 #include "walrus/node/admin/http_listener.h"
 #include "walrus/node/admin/http_router.h"
@@ -66,6 +67,12 @@ using AnswerPtr = std::shared_ptr<Answer>;
 
 Writing written(Result<std::string> text) {
     return [text = std::move(text)] { return text; };
+}
+
+broker::StatusCallback report_to(const AnswerPtr& answer) {
+    return [answer](const Status& status) {
+        answer->set(status ? written(std::string("{}\n")) : written(status.error()));
+    };
 }
 
 // Lets the page gather for a turn of the loop, and then for the next.
@@ -189,6 +196,7 @@ private:
     void ask(HttpResponse& response, const char* type, const Ask& ask);
     void route_operations();
     void route_access();
+    void advance_cursor(const HttpRequest& request, HttpResponse& response);
     AdminEntry entry_of(const HttpRequest& request, AdminVisit& visit);
     bool ask_rules(const AdminVisit& visit, HttpResponse& response);
     void operate(const OperationRequest& request, HttpResponse& response);
@@ -423,29 +431,18 @@ bool HttpServer::ask_rules(const AdminVisit& visit, HttpResponse& response) {
 }
 
 void HttpServer::route_access() {
-    get(kAccessPath, "application/octet-stream",
-        [](const AdminSource& source) -> Result<std::string> {
-            const broker::Notebook& notebook = *source.broker->notebook();
-            if (notebook.edition() == 0)
-                return Error{
-                    Errc::kClosed,
-                    "this broker has not caught up with the cluster metadata yet; try again"};
-            return std::string(notebook.read(broker::kAccessNote));
-        });
+    const Ask read = [](const AdminSource& source, const AnswerPtr& answer) {
+        export_access(*source.broker->notebook(),
+                      [answer](auto bytes) { answer->set(written(std::move(bytes))); });
+    };
+    router_.get(kAccessPath, [this, read](const HttpRequest&, HttpResponse& response) {
+        ask(response, "application/octet-stream", read);
+    });
     router_.post(kAccessPath, [this](const HttpRequest& request, HttpResponse& response) {
         const auto more = AccessBook::decode(request.body);
         if (!more) return refuse(response, 400, more.error().message);
-        const auto add = [more = *more](std::string_view bytes) -> Result<std::string> {
-            auto book = AccessBook::decode(bytes);
-            if (!book) return book.error();
-            book->add(more);
-            return book->encode();
-        };
-        ask(response, kJson, [add](const AdminSource& source, const AnswerPtr& answer) {
-            source.broker->notebook()->write(
-                broker::kAccessNote, add, [answer](const Status& status) {
-                    answer->set(status ? written(std::string("{}\n")) : written(status.error()));
-                });
+        ask(response, kJson, [more](const AdminSource& source, const AnswerPtr& answer) {
+            import_access(*source.broker->notebook(), *more, report_to(answer));
         });
     });
 }
@@ -462,6 +459,7 @@ void HttpServer::route_operations() {
         operate({.verb = "scrub-status", .node = request.wildcards[0]}, response);
     });
     router_.post("/v1/topics/*/*", [this](const HttpRequest& request, HttpResponse& response) {
+        if (request.wildcards[1] == "advance-cursor") return advance_cursor(request, response);
         operate({.verb = request.wildcards[1],
                  .topic = request.wildcards[0],
                  .to = request.param("to"),
@@ -486,6 +484,15 @@ void HttpServer::route_operations() {
     router_.post("/v1/object-store/check", by_verb("object-store-check"));
     router_.post("/v1/object-store/reinitialize", by_verb("object-store-reinitialize"));
     router_.post("/v1/object-store/checkpoint", by_verb("object-store-checkpoint"));
+}
+
+void HttpServer::advance_cursor(const HttpRequest& request, HttpResponse& response) {
+    const auto offset = parse_number<std::uint64_t>(request.param("to"));
+    if (!offset) return refuse(response, 400, "advance-cursor requires the parameter to=OFFSET");
+    const std::string topic = request.wildcards[0];
+    ask(response, kJson, [topic, offset](const AdminSource& source, const AnswerPtr& answer) {
+        advance_shared_cursor(source, topic, Offset{*offset}, report_to(answer));
+    });
 }
 
 void HttpServer::operate(const OperationRequest& request, HttpResponse& response) {

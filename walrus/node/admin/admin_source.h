@@ -41,7 +41,7 @@ struct AdminSource {
     MemberAdmin* cluster = nullptr;
     std::function<std::string()> not_ready = {};  // The reason, or "".
     std::function<const DiskWatch&()> disk = {};  // As it is now.
-    const broker::OffsetStore* offsets = nullptr;
+    broker::OffsetStore* offsets = nullptr;
     const broker::GroupCoordinator* groups = nullptr;
     const kafka::KafkaService* kafka = nullptr;
     const oauth::TokenVerifier* tokens = nullptr;

@@ -25,11 +25,16 @@ void edit_book(const Context& context, Call call, Operation needed, Edit edit) {
         }
         asked.answer(response);
     };
-    if (!call.asker.may(needed, Resource::kCluster))
-        return refuse(call, ErrorCode::kClusterAuthorizationFailed,
-                      fmt::format("not authorized to change users, ACLs or quotas: principal '{}' "
-                                  "needs an ACL that allows {} on the cluster",
-                                  call.asker.principal(), operation_name(needed)));
+    const auto authorize = [guard = context.guard, asker = call.asker, needed]() -> Status {
+        if (guard != nullptr) guard->catch_up();
+        if (asker.may(needed, Resource::kCluster)) return {};
+        return Error{Errc::kFenced,
+                     fmt::format("not authorized to change users, ACLs or quotas: principal '{}' "
+                                 "needs an ACL that allows {} on the cluster",
+                                 asker.principal(), operation_name(needed))};
+    };
+    if (const Status allowed = authorize(); !allowed)
+        return refuse(call, ErrorCode::kClusterAuthorizationFailed, allowed.error().message);
     broker::Notebook* const notebook = context.broker.notebook();
     if (notebook == nullptr)
         return refuse(call, ErrorCode::kPolicyViolation,
@@ -37,17 +42,22 @@ void edit_book(const Context& context, Call call, Operation needed, Edit edit) {
                       "client_users and client_rules");
 
     const auto response = std::make_shared<std::invoke_result_t<Edit, AccessBook&>>();
-    auto next = [edit, response](std::string_view bytes) -> Result<std::string> {
+    auto next = [edit, response, authorize](std::string_view bytes) -> Result<std::string> {
+        // The command expects this version of the ACLs, so it cannot follow a revocation.
+        WALRUS_RETURN_IF_ERROR(authorize());
         auto book = AccessBook::decode(bytes);
         if (!book) return book.error();
         *response = edit(*book);
         return book->encode();
     };
-    notebook->write(broker::kAccessNote, std::move(next),
-                    [refuse, response, call = share(std::move(call))](const Status& status) {
-                        status ? call->answer(*response)
-                               : refuse(*call, admin_error(status), status.error().message);
-                    });
+    notebook->write(
+        broker::kAccessNote, std::move(next),
+        [refuse, response, call = share(std::move(call))](const Status& status) {
+            if (status) return call->answer(*response);
+            const bool is_denied = status.error().code == Errc::kFenced;
+            refuse(*call, is_denied ? ErrorCode::kClusterAuthorizationFailed : admin_error(status),
+                   status.error().message);
+        });
 }
 
 }  // namespace walrus::node::kafka

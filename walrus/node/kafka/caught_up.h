@@ -27,10 +27,6 @@ bool needs_all_topics(const Request& request, const Call& call) {
     using namespace protocol::kafka;
     if constexpr (std::is_same_v<Request, MetadataRequest>) return asks_for_all(request, call);
     return std::is_same_v<Request, DescribeConfigsRequest> ||
-           std::is_same_v<Request, AlterConfigsRequest> ||
-           std::is_same_v<Request, IncrementalAlterConfigsRequest> ||
-           std::is_same_v<Request, CreatePartitionsRequest> ||
-           std::is_same_v<Request, DeleteTopicsRequest> ||
            std::is_same_v<Request, DescribeTopicPartitionsRequest>;
 }
 

@@ -270,7 +270,8 @@ void alter_all(const Context& context, const Request& request, Call call) {
         if (is_topic)
             context.broker.change_topic(asked.name, std::move(change), tell);
         else
-            change_kept_configs(context.broker, asked.type, asked.name, std::move(change), tell);
+            change_kept_configs(context.broker, asked.type, asked.name, std::move(change),
+                                std::is_same_v<Request, AlterConfigsRequest>, tell);
     }
 }
 

@@ -93,11 +93,14 @@ std::vector<broker::ConfigEntry> kept_configs(broker::Broker& broker, std::int8_
 }
 
 void change_kept_configs(broker::Broker& broker, std::int8_t type, const std::string& name,
-                         broker::TopicChange change, broker::StatusCallback done) {
-    const auto edit = [type, configs = std::move(change.configs), share = share_options_of(broker)](
-                          std::string_view bytes) -> Result<std::string> {
+                         broker::TopicChange change, bool replaces_all,
+                         broker::StatusCallback done) {
+    const auto edit =
+        [type, replaces_all, configs = std::move(change.configs),
+         share = share_options_of(broker)](std::string_view bytes) -> Result<std::string> {
         auto values = broker::decode_config_values(bytes);
         if (!values) return values.error();
+        if (replaces_all) values->clear();
         for (const broker::ConfigEntry& given : configs) {
             const broker::ConfigEntry entry = broker::canonical_config({.name = given.name}, given);
             values->erase(entry.name);

@@ -15,9 +15,11 @@ inline constexpr std::int8_t kGroupResource = 32;
 std::vector<broker::ConfigEntry> kept_configs(broker::Broker& broker, std::int8_t type,
                                               const std::string& name);
 
+// With `replaces_all`, every config that the change does not name is reset.
 // kInvalidArgument: a name or value that cannot be.
 void change_kept_configs(broker::Broker& broker, std::int8_t type, const std::string& name,
-                         broker::TopicChange change, broker::StatusCallback done);
+                         broker::TopicChange change, bool replaces_all,
+                         broker::StatusCallback done);
 // Which of them have no effect; "": none.
 std::string kept_configs_warning(std::int8_t type, const std::vector<broker::ConfigEntry>& configs);
 

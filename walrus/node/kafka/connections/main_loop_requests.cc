@@ -5,6 +5,7 @@
 
 #include "walrus/broker/share/share_groups.h"
 #include "walrus/node/kafka/caught_up.h"
+#include "walrus/node/kafka/connections/admin_barrier.h"
 
 namespace walrus::node::kafka {
 
@@ -83,11 +84,13 @@ void MainLoopRequests::execute(const RequestOrigin& origin, const RequestFrame& 
         if (session.caller->name() != origin.principal) session.caller->set_name(origin.principal);
     }
     call.asker = Asker(session.caller);
-    const Status status = with_types(frame.key(), [&]<class Request, class>() -> Status {
+    const Status status = with_types(frame.key(), [&]<class Request, class Response>() -> Status {
         constexpr ApiKey kKey = Request::kKey;
         if constexpr (kKey == ApiKey::kProduce || kKey == ApiKey::kFetch ||
                       kKey == ApiKey::kSaslHandshake || kKey == ApiKey::kSaslAuthenticate)
             return Error{Errc::kUnsupported, "this API does not run on the main loop"};
+        else if constexpr (needs_current_metadata(kKey))
+            return handle_on_current_metadata<Request, Response>(context_, frame, call);
         else
             return decode_and_handle<Request>(origin, session, frame, call);
     });

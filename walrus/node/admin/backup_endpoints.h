@@ -1,0 +1,25 @@
+// The admin API's part in a backup or restore, for the state that Kafka's protocol cannot copy.
+#pragma once
+
+#include <string>
+
+#include "walrus/broker/broker.h"
+#include "walrus/node/access/book.h"
+#include "walrus/node/admin/admin_source.h"
+
+namespace walrus::node {
+
+// Reports the stored users, ACLs and quotas, without any that have been revoked.  kClosed: this
+// broker cannot catch up with the controller.
+void export_access(broker::Notebook& metadata, std::function<void(Result<std::string>)> done);
+
+// Adds users, ACLs and quotas to the stored ones.
+void import_access(broker::Notebook& metadata, const AccessBook& more, broker::StatusCallback done);
+
+// Moves the text protocol's shared cursor of `topic` forward to `offset`.  A cursor that has
+// reached the offset stays, so the call can be repeated.  kNotFound: there is no such topic.
+// kInvalidArgument: the offset is beyond the open segment.  kClosed: the caller should retry.
+void advance_shared_cursor(const AdminSource& source, const std::string& topic, Offset offset,
+                           broker::StatusCallback done);
+
+}  // namespace walrus::node
