@@ -55,8 +55,20 @@ Result<KafkaLink*> KafkaNodes::any() {
     return last;
 }
 
-Status KafkaNodes::refresh() {
+Result<KafkaLink*> KafkaNodes::find_controller() {
     const auto link = any();
+    if (!link) return link.error();
+    auto response = (*link)->ask<MetadataResponse>(
+        MetadataRequest{.topics = std::vector<MetadataTopic>()}, kOldestMetadataVersion);
+    if (!response) return std::move(response).error();
+    metadata_.brokers = std::move(response->brokers);
+    metadata_.controller_id = response->controller_id;
+    if (metadata_.controller_id >= 0) return node(metadata_.controller_id);
+    return Error{Errc::kNotLeader, "cannot list the topics: the broker knows of no controller"};
+}
+
+Status KafkaNodes::refresh() {
+    const auto link = follows_controller_ ? find_controller() : any();
     if (!link) return link.error();
     const auto offered = (*link)->max_version(ApiKey::kMetadata);
     if (!offered) return offered.error();
@@ -65,6 +77,8 @@ Status KafkaNodes::refresh() {
                         .include_topic_authorized_operations = true},
         std::clamp(*offered, kOldestMetadataVersion, kMetadataWithIdsVersion));
     if (!answer) return std::move(answer).error();
+    if (follows_controller_ && answer->controller_id != metadata_.controller_id)
+        return Error{Errc::kNotLeader, "cannot list the topics: the controller has changed"};
     metadata_ = std::move(*answer);
     leaders_.clear();
     for (MetadataTopicResponse& topic : metadata_.topics) {

@@ -26,6 +26,9 @@ public:
     using Metadata = protocol::kafka::MetadataResponse;
     // Asks anew for brokers, topics and leaders.  Nothing is created by it.
     Status refresh();
+    // Makes every later refresh() read the topics from the controller of a Walrus cluster, because
+    // another broker may not know all of them yet.  Without a controller, it fails with kNotLeader.
+    void follow_controller() { follows_controller_ = true; }
     // Of the last refresh().
     const Metadata& metadata() const { return metadata_; }
     // Returns null if the last refresh() did not list the topic.
@@ -64,10 +67,13 @@ private:
     explicit KafkaNodes(KafkaOptions options) : options_(std::move(options)) {}
 
     Result<KafkaLink*> any();
+    // Updates the list of brokers, and returns a connection to the controller.
+    Result<KafkaLink*> find_controller();
 
     KafkaOptions options_;
     std::vector<Address> bootstrap_;
     Metadata metadata_;
+    bool follows_controller_ = false;
     std::map<std::pair<std::string, std::int32_t>, std::int32_t> leaders_;
     std::map<std::int32_t, std::unique_ptr<KafkaLink>> links_;  // By node; -1: of the bootstrap.
 };

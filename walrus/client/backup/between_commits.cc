@@ -43,6 +43,8 @@ Status between_commits(KafkaNodes& nodes, const std::function<Status()>& look) {
     const Status done = nodes.persist([&]() -> Status {
         const auto before = commit_stamp(nodes, kHoldCommits);
         if (!before) return before.error();
+        // Only Walrus has a stamp.  Its controller has just confirmed that it is up to date.
+        if (!before->empty()) nodes.follow_controller();
         WALRUS_RETURN_IF_ERROR(look());
         const auto after = commit_stamp(nodes, kHoldCommits);
         if (!after) return after.error();

@@ -249,15 +249,48 @@ NewTopics::Changes NewTopics::final_changes(const Configs& current, const Config
     return changes;
 }
 
+// The mark alone does not tell, because kafka-reassign-partitions removes that config.
+Result<std::set<std::string>> NewTopics::completed_meanwhile(
+    const std::vector<std::string>& topics) {
+    constexpr std::size_t kTopicsPerDescribe = 1'000;
+    const std::vector<std::string> names = {std::string(kMarkConfig), "walrus.accept.gaps"};
+    std::set<std::string> completed;
+    DescribeConfigsRequest request;
+    const auto examine = [&]() -> Status {
+        const auto response = nodes_.ask_controller<DescribeConfigsResponse>(request, 1);
+        if (!response) return response.error();
+        for (const DescribedResource& topic : response->resources) {
+            if (topic.error != ErrorCode::kNone)
+                return kafka_error(topic.error, "cannot read the configs of topic " + topic.name);
+            const auto is_temporary = [&](const DescribedConfig& config) {
+                return config.value == "true" ||
+                       mark_in({{config.name, config.value.value_or("")}});
+            };
+            if (std::ranges::none_of(topic.configs, is_temporary)) completed.insert(topic.name);
+        }
+        return {};
+    };
+    for (const std::string& topic : topics) {
+        request.resources.push_back({kTopicResource, topic, names});
+        if (request.resources.size() < kTopicsPerDescribe && &topic != &topics.back()) continue;
+        WALRUS_RETURN_IF_ERROR(nodes_.persist(examine));
+        request.resources.clear();
+    }
+    return completed;
+}
+
 Status NewTopics::finish(const std::vector<Topic>& topics, const ConfigsByTopic& overrides) {
     const auto current = topic_configs(nodes_, names_of(topics));
     if (!current) return current.error();
+    const auto completed = completed_meanwhile(names_of(topics));
+    if (!completed) return completed.error();
     std::map<std::string, Changes> pending;
     for (std::size_t i = 0; i < topics.size(); ++i) {
         Configs real = plans_.at(topics[i].name).accepted;
         if (const auto at = overrides.find(topics[i].name); at != overrides.end())
             real = with_retention(std::move(real), at->second);
-        pending[topics[i].name] = final_changes((*current)[i], real);
+        if (!completed->contains(topics[i].name))
+            pending[topics[i].name] = final_changes((*current)[i], real);
         if (pending.size() < kTopicsPerAlter && i + 1 < topics.size()) continue;
         WALRUS_RETURN_IF_ERROR(nodes_.persist([&] { return send_alter(pending, false); }));
         pending.clear();

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -40,7 +41,11 @@ public:
     // Creates a planned topic, with each partition beginning at its start offset where possible.
     Status create(const Topic& topic);
     Status wait_for_leaders(const std::vector<Topic>& topics);
-    // Gives planned topics their real configs, with `overrides`, and removes their marks.
+    // Returns those of the marked `topics` that another run has completed since they were examined.
+    // Clients may already be using them.  kNotFound: one of the topics was deleted.
+    Result<std::set<std::string>> completed_meanwhile(const std::vector<std::string>& topics);
+    // Gives planned topics their real configs, with `overrides`, and removes their marks.  It skips
+    // the topics that another run has completed.
     Status finish(const std::vector<Topic>& topics, const ConfigsByTopic& overrides);
 
     // Marks an existing topic and lets it accept copied batches.  Its retention does not change.

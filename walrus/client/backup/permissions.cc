@@ -60,6 +60,8 @@ Status check_nothing_is_hidden(KafkaNodes& source, bool needs_all_topics, bool a
     const auto acls = source.ask_controller<DescribeAclsResponse>(
         DescribeAclsRequest{{.resource_type = kTopicAcls, .pattern_type = PatternType::kAny}}, 1);
     if (!acls) return acls.error();
+    if (acls->error == ErrorCode::kRequestTimedOut)
+        return kafka_error(acls->error, "cannot list the ACLs", acls->error_message.value_or(""));
     // With this permission, ListGroups returns every group, and an unreadable group is an error.
     if (acls->error == ErrorCode::kClusterAuthorizationFailed)
         return report_omission(

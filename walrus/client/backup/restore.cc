@@ -143,6 +143,21 @@ Status finish_topics(KafkaNodes& nodes, const Manifest& manifest, NewTopics& cre
     return raised ? creator.finish(manifest.topics, *raised) : raised.error();
 }
 
+// Leaves out what a concurrent restore of the same backup has completed.  Consumers may have moved
+// those offsets since, and an administrator may have revoked those ACLs.
+Status skip_completed_topics(NewTopics& creator, Manifest& manifest, const Observer& observer) {
+    const auto completed = creator.completed_meanwhile(names_of(manifest.topics));
+    if (!completed) return completed.error();
+    if (completed->empty()) return {};
+    observer.note(fmt::format("another restore has completed the topics {} in the meantime",
+                              fmt::join(*completed, ", ")));
+    keep_topics(manifest, [&](const std::string& topic) { return !completed->contains(topic); });
+    if (!manifest.topics.empty()) return {};
+    manifest.group_configs.clear();
+    manifest.access.clear();
+    return {};
+}
+
 Status restore_groups(KafkaNodes& nodes, const Manifest& manifest, const Observer& observer) {
     for (const GroupConfigs& group : manifest.group_configs)
         WALRUS_RETURN_IF_ERROR(copy_group_configs(nodes, group, GroupConfigMode::kAdd, observer));
@@ -222,6 +237,7 @@ Result<Manifest> restore(KafkaNodes& nodes, const Store& store, const RestoreOpt
     WALRUS_RETURN_IF_ERROR(topics.wait_for_leaders(manifest.topics));
     RecordRestorer records(nodes, store, mark, options.observer);
     WALRUS_RETURN_IF_ERROR(records.run(manifest));
+    WALRUS_RETURN_IF_ERROR(skip_completed_topics(topics, manifest, options.observer));
     WALRUS_RETURN_IF_ERROR(restore_groups(nodes, manifest, options.observer));
     if (!manifest.cursors.empty()) WALRUS_RETURN_IF_ERROR(options.move_cursors(manifest));
     if (!manifest.access.empty()) WALRUS_RETURN_IF_ERROR(options.add_access(manifest.access));

@@ -187,6 +187,8 @@ Status survey(KafkaNodes& nodes, const TakeOptions& options, Manifest& manifest)
     const auto minutes = offsets_retention_minutes(nodes);
     if (!minutes) return minutes.error();
     manifest.offsets_retention_minutes = *minutes;
+    // This request comes first, because it makes the broker catch up with the controller.
+    const auto access = options.access();
     auto cursors = options.cursors();
     manifest.has_cursors = cursors.has_value();
     if (cursors)
@@ -196,7 +198,6 @@ Status survey(KafkaNodes& nodes, const TakeOptions& options, Manifest& manifest)
             fmt::format("the backup does not include the text protocol's shared cursors, which "
                         "require the admin API of a Walrus broker (--admin): {}",
                         cursors.error().message));
-    const auto access = options.access();
     manifest.access = access.value_or("");
     if (!access)
         options.observer.warn(

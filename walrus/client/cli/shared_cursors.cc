@@ -1,8 +1,12 @@
 #include "walrus/client/cli/shared_cursors.h"
 
+#include <fmt/format.h>
+#include <poll.h>
+
 #include <algorithm>
 #include <array>
 
+#include "walrus/base/clock.h"
 #include "walrus/client/cli/admin_http.h"
 #include "walrus/client/cli/print.h"
 #include "walrus/client/connection_settings.h"
@@ -18,6 +22,24 @@ constexpr std::size_t kMaxReplyBytes = 256 << 20;
 Error unexpected(const Context& context) {
     return {Errc::kIo,
             context.admin_address + ": unexpected response from the admin API to GET /v1/groups"};
+}
+
+// Moves the cursor forward to `offset`, which is safe to repeat.  Returns false if the broker is
+// too old for that, or if the principal may only read the topic.
+Result<bool> advance_cursor(const Context& context, const std::string& topic, std::int64_t offset) {
+    constexpr int kAdvanceRetryMs = 100;
+    const std::string path = fmt::format("/v1/topics/{}/advance-cursor?to={}", topic, offset);
+    const std::uint64_t deadline_ns = TcpStream::deadline_ns(context.timeout_ms);
+    while (true) {
+        const auto response = context.post(path);
+        if (!response && response.error().code == Errc::kFenced) return false;
+        if (!response) return response.error();
+        if (response->status < 500) return response->status == 200;
+        if (system_clock().monotonic_ns() >= deadline_ns)
+            return Error{Errc::kTimeout, fmt::format("{} failed with HTTP status {}: {}", path,
+                                                     response->status, response->body)};
+        ::poll(nullptr, 0, kAdvanceRetryMs);
+    }
 }
 
 // Takes so many records and throws them away.
@@ -98,6 +120,9 @@ Status move_shared_cursors(const Context& context, const backup::Store& store,
         const auto found = std::ranges::find(*present, cursor.topic, &backup::SharedCursor::topic);
         if (found != present->end()) next = std::max(next, found->offset);
         const std::int64_t end = std::min(cursor.offset, topic->partitions.front().end_offset);
+        const auto has_advanced = advance_cursor(context, cursor.topic, end);
+        if (!has_advanced) return has_advanced.error();
+        if (*has_advanced) continue;
         const auto count = store.count_records(topic->partitions.front(), next, end);
         if (!count) return count.error();
         if (*count > 0) WALRUS_RETURN_IF_ERROR(read_past(context, cursor.topic, *count));

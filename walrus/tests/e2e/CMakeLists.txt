@@ -70,6 +70,7 @@ set(programs
   walrusd_test
   watching_test
   ../oauth/oauth_test
+  ../operations/concurrent_copies_test
   ../operations/stale_broker_test
   ../objectstore/credentials_test
   ../objectstore/file_store_test

@@ -30,9 +30,19 @@ std::string describe_acl(const AclCreation& acl) {
                        name(kResources, acl.resource_type), acl.resource_name);
 }
 
+// Fails if a retry can correct the result.  A timeout says nothing about which ACLs a cluster has.
+Status check_is_final(const auto& result) {
+    Error error =
+        kafka_error(result.error, "cannot copy the ACLs", result.error_message.value_or(""));
+    if (error.code == Errc::kTimeout || error.code == Errc::kNotLeader) return error;
+    return {};
+}
+
 Result<DescribeAclsResponse> describe_all_acls(KafkaNodes& nodes) {
-    return nodes.ask_controller<DescribeAclsResponse>(
+    auto response = nodes.ask_controller<DescribeAclsResponse>(
         DescribeAclsRequest{{.pattern_type = PatternType::kAny}}, 1);
+    if (response) WALRUS_RETURN_IF_ERROR(check_is_final(*response));
+    return response;
 }
 
 AclMirror::Acls acls_in(const DescribeAclsResponse& response) {
@@ -88,6 +98,7 @@ Result<std::size_t> AclMirror::copy(bool is_after_cut_over) {
     if (!created) return created.error();
     for (std::size_t i = 0; i < std::min(created->results.size(), request.creations.size()); ++i) {
         const AclCreationResult& result = created->results[i];
+        WALRUS_RETURN_IF_ERROR(check_is_final(result));
         if (result.error == ErrorCode::kNone)
             ++copied;
         else
@@ -120,7 +131,10 @@ Status AclMirror::remove_surplus(const Acls& wanted, const Acls& existing) {
     if (request.filters.empty()) return {};
     // The next copy() warns about an ACL whose deletion was rejected.
     const auto deleted = target_.ask_controller<DeleteAclsResponse>(request, 1);
-    return deleted ? Status() : deleted.error();
+    if (!deleted) return deleted.error();
+    for (const AclDeletionResult& result : deleted->results)
+        WALRUS_RETURN_IF_ERROR(check_is_final(result));
+    return {};
 }
 
 Status AclMirror::report_users_and_quotas() {

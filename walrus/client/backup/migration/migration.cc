@@ -91,6 +91,7 @@ Result<Survey> Migration::survey_source() {
                 check_topic_permissions(source_, topic.name, ClusterRole::kSource));
     Result<Survey> survey = survey_with_offsets(source_, options_.topics);
     if (!survey) return survey;
+    if (std::ranges::any_of(survey->topics, is_walrus_topic)) source_.follow_controller();
     WALRUS_RETURN_IF_ERROR(
         check_groups_can_be_copied(*survey, options_.allows_incomplete, observer_));
     // A topic that existed earlier in this run may be about to be recreated.

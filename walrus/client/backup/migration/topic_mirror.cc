@@ -223,6 +223,7 @@ Result<bool> TopicMirror::remove_outdated_copies() {
     bool has_removed = false;
     for (const auto& [name, topic] : topics_) {
         if (topic.mark && to_recopy_.contains(name)) {
+            WALRUS_RETURN_IF_ERROR(check_still_marked({name}));
             WALRUS_RETURN_IF_ERROR(creator_.remove(name));
             has_removed = true;
         } else if (topic.mark && topic.mark->id_hash != 0 && !topic.source.id.empty() &&
@@ -281,6 +282,14 @@ Status TopicMirror::check_copies(const Offsets& positions) {
     return {};
 }
 
+Status TopicMirror::check_still_marked(const std::vector<std::string>& names) {
+    const auto completed = creator_.completed_meanwhile(names);
+    if (!completed) return completed.error();
+    if (completed->empty()) return {};
+    return Error{Errc::kNotFound, fmt::format("another run has cut over topic {} in the meantime",
+                                              *completed->begin())};
+}
+
 Status TopicMirror::check_source_is_no_shorter(const MirroredTopic& topic) {
     const std::vector<Partition>& original = topic.source.partitions;
     for (const Place& place : places_of(topic.target)) {
@@ -313,6 +322,10 @@ Result<TopicComparisons> TopicMirror::compare(const Ranges& ranges,
                                               const std::set<std::string>& whole) {
     auto results = compare_records(source_, target_, ranges, on_progress_);
     if (!results) return results;
+    std::vector<std::string> marked;
+    for (const auto& [name, topic] : topics_)
+        if (topic.mark) marked.push_back(name);
+    WALRUS_RETURN_IF_ERROR(check_still_marked(marked));
     for (const auto& [name, result] : *results) {
         MirroredTopic& topic = topics_.at(name);
         if (result.difference) return handle_difference(topic, *result.difference);
@@ -379,6 +392,7 @@ Status TopicMirror::replace(const MirroredTopic& topic, const std::string& reaso
             fmt::format("topic {0} {1}, and a client has written to its copy; save the copy with "
                         "`walrus-cli backup`, and then pass --recopy {0} to replace it",
                         name, reason)};
+    WALRUS_RETURN_IF_ERROR(check_still_marked({name}));
     observer_.warn(fmt::format("topic {} {}, so it is copied again", name, reason));
     return creator_.remove(name);
 }
@@ -447,8 +461,9 @@ Result<bool> TopicMirror::create_missing() {
 
 Status TopicMirror::note_compaction(const std::string& name) {
     TopicMark& mark = *topics_.at(name).mark;
-    return std::exchange(mark.needs_full_comparison, true) ? Status()
-                                                           : creator_.set_mark(name, mark);
+    if (std::exchange(mark.needs_full_comparison, true)) return {};
+    WALRUS_RETURN_IF_ERROR(check_still_marked({name}));
+    return creator_.set_mark(name, mark);
 }
 
 Status TopicMirror::extend_retention(const ConfigsByTopic& raised) {

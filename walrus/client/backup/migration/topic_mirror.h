@@ -69,6 +69,10 @@ private:
     Result<bool> remove_outdated_copies();
     // Compares the partitions that may have changed without this process noticing.
     Status check_copies(const Offsets& positions);
+    // Fails with kNotFound, which repeats the survey, if another run has cut over one of these
+    // marked topics.  This run would otherwise mark the topic again, replace it, or rewind its
+    // groups.
+    Status check_still_marked(const std::vector<std::string>& names);
     // Fails if a completed topic has copied records beyond the end of the source's topic.
     Status check_source_is_no_shorter(const MirroredTopic& topic);
     // Compares `ranges`, and acts on each difference.  The topics in `whole` are covered
