@@ -1,43 +1,19 @@
 """OAUTHBEARER and re-authentication against a real walrusd.  The token checks have unit tests."""
 
 import os
-import struct
 import subprocess
 import time
 import unittest
 
-from identity_provider import CLIENT_ID, CLIENT_SECRET, IdentityProvider
-
-from lib.kafka_wire import METADATA, Wire, metadata, text
+from lib.identity_provider import CLIENT_ID, CLIENT_SECRET, IdentityProvider
+from lib.kafka_wire import Wire
+from lib.oauth_client import authenticate, is_served, send_token
 from lib.one_and_three import SMALL
 from lib.server_case import ServerCase
 from lib.waiting import PATIENCE_S, until
 from lib.walrusd_process import run_walrusd
 
-SASL_HANDSHAKE, SASL_AUTHENTICATE = 17, 36
 TOPIC_AUTHORIZATION_FAILED = 29
-
-
-def send_token(client, token):
-    """Returns the response, or None if the broker closes the connection."""
-    client.ask(SASL_HANDSHAKE, 1, text("OAUTHBEARER"))
-    message = f"n,,\1auth=Bearer {token}\1\1".encode()
-    return client.ask(SASL_AUTHENTICATE, 1, struct.pack(">i", len(message)) + message)
-
-
-def authenticate(client, token):
-    """Returns the session's lifetime in milliseconds, or None if the token is rejected."""
-    response = send_token(client, token)
-    if response is None or response[:2] != b"\0\0" or b"status" in response:
-        return None
-    return struct.unpack(">q", response[-8:])[0]
-
-
-def is_served(client):
-    try:
-        return client.ask(METADATA, 4, metadata("t", False)) is not None
-    except ConnectionError:
-        return False
 
 
 class OAuth(ServerCase):
