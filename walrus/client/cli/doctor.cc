@@ -46,6 +46,13 @@ const char* verdict_name(Verdict verdict) {
     return "";
 }
 
+// Returns true if the text listener's error only means that the client is not authenticated.  The
+// text protocol has no SASL, so that error is normal on a cluster that uses passwords or tokens.
+bool rejects_anonymous(std::string_view error) {
+    return error.ends_with("clients with a certificate only") ||
+           error.ends_with("no rule lets ANONYMOUS do this");
+}
+
 class Examination {
 public:
     Examination(const Context& context, bool round_trip)
@@ -102,6 +109,10 @@ private:
         if (!reply) return add_error("text", reply.error());
         const double took = ms_since(begin);
         const Json document = Json::parse(reply->text, nullptr, false);
+        if (reply->kind == protocol::TextReplyKind::kError && rejects_anonymous(reply->text))
+            return add("text", Verdict::kOk,
+                       fmt::format("{} responds, and rejects clients without a certificate",
+                                   address->to_string()));
         if (reply->kind == protocol::TextReplyKind::kError)
             return add("text", Verdict::kFailure,
                        fmt::format("{} rejected METRICS: {}", address->to_string(), reply->text));
