@@ -56,6 +56,14 @@ std::vector<std::string> awaited_brokers(const Json& document) {
     return ids;
 }
 
+// Returns the ids of the brokers that run with hold_cluster_version.
+std::vector<std::string> holding_brokers(const Json& document) {
+    std::vector<std::string> ids;
+    for (const Json& broker : document["brokers"])
+        if (field_text(broker, "holds") == "yes") ids.push_back(field_text(broker, "node_id"));
+    return ids;
+}
+
 }  // namespace
 
 Result<Json> read_cluster_version(const Context& context) {
@@ -74,6 +82,11 @@ std::string explain_cluster_version(const Json& document) {
             "The cluster runs version {} and will keep it through the next upgrade. To end the "
             "hold, run `walrus-cli cluster version release`.",
             version);
+    if (const auto holding = holding_brokers(document); state == "held" && !holding.empty())
+        return fmt::format(
+            "The cluster is held at version {}, so brokers can be rolled back. To allow version "
+            "{}, restart these brokers without hold_cluster_version: {}.",
+            version, newest, fmt::join(holding, ", "));
     if (state == "held")
         return fmt::format(
             "The cluster is held at version {}, so brokers can be rolled back. To allow version "
