@@ -302,7 +302,12 @@ std::string_view advice(Errc code) {
     switch (code) {
         case Errc::kBusy: return "stop the other process, or choose another data_dir or port";
         case Errc::kCorruption:
-            return "inspect the data with `walrus-wal verify`, then run `walrus-wal repair`";
+            return "inspect the data with `walrus-wal verify`, and replace the broker if others "
+                   "have its replicas; `walrus-wal repair` is a last resort that discards records, "
+                   "and must not be used on the raft directory";
+        case Errc::kPoisoned:
+            return "a write or sync has failed, and an earlier error names the file; check the "
+                   "kernel log, repair the volume, then start again";
         case Errc::kNoSpace: return "free some disk space, then start again";
         case Errc::kUnsupported:
             return "use the Walrus release that wrote the data, or the release that the other "
@@ -310,7 +315,9 @@ std::string_view advice(Errc code) {
         case Errc::kTimeout:
             return "check that the other broker is up and that the address is its peer listener "
                    "(raft_port), then start again";
-        case Errc::kAlreadyExists: return "choose another node_id, and an empty data_dir for it";
+        case Errc::kAlreadyExists:
+            return "if this broker's disk is not mounted, mount it; otherwise choose another "
+                   "node_id, and an empty data_dir for it";
         case Errc::kInvalidArgument: return "change the configuration; see walrusd --help";
         case Errc::kIo:
         case Errc::kNotFound:

@@ -93,7 +93,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "Broker {{ $labels.instance }} has {{ $value }} offline data directories"
-          description: "A disk has failed or is not mounted. The server log names it. Repair or replace the disk, and restart the broker."
+          description: "A disk has failed or is not mounted. The server log names it. Repair or replace the disk, and restart the broker. After replacing the disk, pass --forget-offline-data-dirs for that one start."
 
       - alert: WalrusDiskFails
         expr: increase(walrus_fsync_errors_total[10m]) > 0 and walrus_disk_full == 0
@@ -162,7 +162,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "Broker {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its segment replica limit"
-          description: "At the limit, the broker cannot take new segments. Delete topics, lower their retention, use larger segments, or add brokers."
+          description: "At the limit, the broker cannot take new segments. Delete topics, lower their retention, or raise max_segment_replicas. Use larger segments, so that the number grows more slowly."
 
       - alert: WalrusTransactionalIdLimit
         expr: >-

@@ -301,7 +301,8 @@ std::string storage_check(const AdminSource& source) {
         offline.push_back(source.config.config.extra_data_dirs.at(index - 1));
     if (!offline.empty())
         return fmt::format(
-            "offline data directories: {}; repair or replace their disks, and restart the broker",
+            "offline data directories: {}; repair or replace their disks, and restart the broker; "
+            "after replacing a disk, pass --forget-offline-data-dirs for that one start",
             fmt::join(offline, ", "));
     const std::uint64_t errors = source.syncs == nullptr ? 0 : source.syncs->totals().errors;
     if (errors == 0) return "ok: recovered";
