@@ -1,2 +1,3 @@
 add_subdirectory(e2e)
 add_subdirectory(mutant)
+add_subdirectory(remedies)

@@ -217,6 +217,9 @@ class RollingUpgrade(unittest.TestCase):
         rejection = "of another version|requires cluster version|member file: unsupported format"
         with self.assertRaisesRegex(AssertionError, rejection):
             first.start()
+        first.program = os.environ["WALRUSD"]
+        first.start()
+        until("the broker to be ready", lambda: is_ready(first))
 
     def test_a_mixed_cluster_is_rolled_back(self):
         for node_id in (3, 1):
