@@ -101,14 +101,34 @@ void try_next(const JourneyPtr& journey) {
     core.reads.wait(reading.reader, [journey] { read_here(journey); });
 }
 
+// Returns an empty batch for offsets that an unclean seal gave up, from `from` towards `end`.
+Batches lost_offsets(Offset from, Offset end, cluster::SegmentNumber segment) {
+    const auto count = static_cast<std::int32_t>(
+        std::min<std::uint64_t>(end - from, records::SparseWriter::kMostOffsets));
+    return {{.offset = from,
+             .records = static_cast<std::uint32_t>(count),
+             .segment = segment,
+             .data = Payload(records::gap_batch(0, count))}};
+}
+
 void read_compacted(Core& core, const cluster::Compacted& compacted, Reading reading,
                     member::ReadCallback done) {
     if (reading.from < compacted.base)
         return done(
             Error{Errc::kOutOfRange,
                   fmt::format("cannot read offset {}: it has been deleted", reading.from.value)});
+    const Offset from{reading.from - compacted.base};
+    const cluster::Topic* const output = core.topic(compacted.companion);
+    const cluster::Segment* const segment =
+        output == nullptr ? nullptr : cluster::segment_containing(*output, from);
+    if (segment != nullptr && from >= segment->base + segment->length && from < segment->end()) {
+        // An unclean seal has given up these records, but the bucket may have them.
+        if (RemoteReader::has_copy(core, reading.topic, reading.from))
+            return read_remote(core, std::move(reading), std::move(done));
+        return done(lost_offsets(reading.from, compacted.base + segment->end().value, 0));
+    }
     reading.topic = compacted.companion;
-    reading.from = Offset{reading.from - compacted.base};
+    reading.from = from;
     read_batches(core, std::move(reading),
                  [base = compacted.base, done = std::move(done)](Result<Batches> batches) {
                      if (!batches) {
@@ -124,16 +144,6 @@ void read_compacted(Core& core, const cluster::Compacted& compacted, Reading rea
                      }
                      done(std::move(batches));
                  });
-}
-
-// Returns an empty batch for offsets that an unclean seal gave up, from `from` towards `next`.
-Batches lost_offsets(Offset from, const cluster::Segment& next) {
-    const auto count = static_cast<std::int32_t>(
-        std::min<std::uint64_t>(next.base - from, records::SparseWriter::kMostOffsets));
-    return {{.offset = from,
-             .records = static_cast<std::uint32_t>(count),
-             .segment = next.number,
-             .data = Payload(records::gap_batch(0, count))}};
 }
 
 }  // namespace
@@ -156,7 +166,7 @@ void read_batches(Core& core, Reading reading, member::ReadCallback done) {
         return read_remote(core, std::move(reading), std::move(done));
     const bool is_gap_at_end = reading.from < segment->base && segment == &topic->last() &&
                                core.member->readable_end(topic->id) <= segment->base;
-    if (is_gap_at_end) return done(lost_offsets(reading.from, *segment));
+    if (is_gap_at_end) return done(lost_offsets(reading.from, segment->base, segment->number));
     reading.from = std::max(reading.from, segment->base);
     auto journey = std::make_shared<Journey>(Journey{core, std::move(reading)});
     journey->done = std::move(done);

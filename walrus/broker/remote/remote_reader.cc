@@ -33,7 +33,9 @@ Offset remote_read_end(Core& core, cluster::TopicId id, Offset from) {
     const cluster::Segment* const segment = cluster::segment_containing(topic, from);
     const member::LockedNotes main = core.member->lock_notes();
     const cluster::RemoteLog* const log = main.remote_log(id);
-    if (segment == nullptr || log == nullptr || log->find(from) == nullptr) return {};
+    if (log == nullptr || log->find(from) == nullptr) return {};
+    if (from < topic.compacted.end) return std::min(topic.compacted.end, log->stable_end());
+    if (segment == nullptr) return {};
     const bool is_sealed = segment->state == cluster::SegmentState::kSealed;
     return is_sealed ? std::min(segment->end(), log->stable_end()) : Offset();
 }

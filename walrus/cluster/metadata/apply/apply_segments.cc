@@ -185,7 +185,12 @@ CommandResult apply_body(ClusterData& data, Index index, const UncleanSeal& comm
     if (target.segment == nullptr) return target.result;
     Segment& segment = *target.segment;
     const bool is_sealed = segment.state == SegmentState::kSealed;
-    const bool shortens = is_sealed && segment.durability != Durability::kDisk &&
+    // Nothing at all may be left, and then nobody holds it.
+    const bool nothing_left = command.content.length == 0 && command.holders.empty();
+    const bool is_version_7 = version_state(data).current >= kClusterVersion7;
+    const bool discards = is_version_7 && is_sealed && nothing_left;
+    if (discards && live_copies(data, segment.replicas) > 0) return target.reject(Outcome::kInUse);
+    const bool shortens = is_sealed && (discards || segment.durability != Durability::kDisk) &&
                           command.content.length < segment.length;
     Outcome check = check_reign(segment, shortens ? SegmentState::kSealed : SegmentState::kSealing,
                                 command.expect_epoch);
@@ -195,18 +200,19 @@ CommandResult apply_body(ClusterData& data, Index index, const UncleanSeal& comm
         return target.reject(Outcome::kInvalid);
     }
     if (!room_after(segment.base + segment.max_records)) return target.reject(Outcome::kLimit);
-    // Nothing at all may be left, and then nobody holds it.
-    const bool nothing_left = command.content.length == 0 && command.holders.empty();
     check = nothing_left ? Outcome::kApplied : check_holders(data, segment, command.holders, 1);
     if (check != Outcome::kApplied) return target.reject(check);
 
-    const std::uint64_t end =
-        shortens ? segment.length + segment.lost_records : segment.max_records;
+    // No client has seen the offsets of unsealed compaction output, so none need to be skipped.
+    const std::uint64_t unsealed_end =
+        is_version_7 && target.topic->is_companion() ? command.content.length : segment.max_records;
+    const std::uint64_t end = shortens ? segment.length + segment.lost_records : unsealed_end;
     seal(segment, command.content, shortens ? segment.sealed_ms : command.wall_ms, index);
     segment.replicas = command.holders;
     // An acknowledged offset must never name another record.
     segment.lost_records = end - command.content.length;
-    keep_what_follows(data, *target.topic, index);
+    // A sealed segment keeps its end, so no offset will be assigned again.
+    if (!is_version_7 || !is_sealed) keep_what_follows(data, *target.topic, index);
     return target.result;
 }
 
