@@ -117,6 +117,9 @@ public:
     std::uint32_t stalled_ticks() const { return write_stall_.ticks(); }
     // A leader's view of its followers; empty otherwise.
     const std::map<NodeId, Progress>& progress() const { return progress_; }
+    // Returns the round of the last heartbeats.  A follower whose Progress::read_round later
+    // exceeds it in the same term was alive after this call.
+    std::uint64_t heartbeat_round() const { return reads_.current_round(); }
     // Learners that have caught up ([D] 4.2.1), leader only.
     std::vector<NodeId> promotable_learners() const;
 

@@ -13,6 +13,7 @@
 #include "walrus/cluster/member/voter_selection.h"
 #include "walrus/cluster/metadata/racks.h"
 #include "walrus/cluster/metadata/reassignment.h"
+#include "walrus/cluster/metadata/removed_brokers.h"
 #include "walrus/cluster/metadata/snapshot_codec.h"
 #include "walrus/records/chain_hash.h"
 
@@ -68,12 +69,16 @@ private:
 
     // The new cluster number fences the lost brokers, so their ids need not stay reserved.
     void remove_lost_brokers() {
+        std::vector<cluster::NodeId> absent;
         for (auto& [id, node] : data_.nodes) {
+            if (!survives(id)) absent.push_back(id);
+            if (!survives(id) && node.state != cluster::NodeState::kRemoved)
+                report_.lost_brokers.push_back(id);
             node.state = cluster::NodeState::kLive;
             node.version = index_;
-            if (!survives(id)) report_.lost_brokers.push_back(id);
+            data_.notes.erase(cluster::decommission_note(id));
         }
-        for (const cluster::NodeId id : report_.lost_brokers) {
+        for (const cluster::NodeId id : absent) {
             data_.nodes.erase(id);
             data_.notes.erase(cluster::announce_rack(id, "").notes.front().name);
             data_.notes.erase(cluster::announce_version_support(id, {}).notes.front().name);

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "walrus/cluster/member/test_members.h"
+#include "walrus/cluster/metadata/removed_brokers.h"
 #include "walrus/recovery/survivor.h"
 #include "walrus/testing/seed.h"
 
@@ -126,6 +127,27 @@ TEST_F(RecoveryTest, ASealedSegmentKeepsThePrefixThatTheSurvivorHas) {
     EXPECT_EQ(make_plan({inventory}).value().report.losses,
               (std::vector<LostRange>{{"t", 0, 1, 2, true}, {"t", 0, 3, 4, false}}));
     EXPECT_EQ(make_plan({inventory, inventory}).error().code, Errc::kInvalidArgument);
+}
+
+TEST_F(RecoveryTest, ItEndsDecommissionsAndExcludesASecondRecovery) {
+    ASSERT_TRUE(members_.make_cluster({1, 2, 3}));
+    const auto is_recorded = [&](NodeId id) {
+        return !members_[1].state().note(cluster::decommission_note(id)).text.empty();
+    };
+    for (const NodeId id : {3U, 2U}) {
+        ASSERT_TRUE(members_.run_until([&] { return !is_recorded(3); }));
+        members_[1].operate({member::OperationKind::kRemove, id}, 20'000, [](const auto&) {});
+        ASSERT_TRUE(members_.run_until([&] { return is_recorded(id); }));
+    }
+    for (const NodeId each : {1U, 2U, 3U}) members_.kill(each);
+    const auto confirm = [&](const Report& report) {
+        EXPECT_EQ(report.lost_brokers, std::vector<NodeId>{2});
+        EXPECT_EQ(run(1).error().code, Errc::kBusy);
+        return true;
+    };
+    EXPECT_EQ(recover(disk(1), {kBroker, {}, confirm}).value(), Outcome::kRecovered);
+    ASSERT_TRUE(members_.start(1));
+    EXPECT_FALSE(is_recorded(2)) << "a new broker may take this id";
 }
 
 TEST_F(RecoveryTest, APowerFailureAtAnyStepIsRepairedByRepeating) {

@@ -51,7 +51,7 @@ Result<Manifest> decode_manifest(std::string_view bytes) {
 }
 
 bool belongs_in_checkpoint(std::string_view note) {
-    constexpr std::array<std::string_view, 10> kLeftOut = {"transaction",
+    constexpr std::array<std::string_view, 11> kLeftOut = {"transaction",
                                                            "producer/",
                                                            "group",
                                                            "listeners/",
@@ -60,6 +60,7 @@ bool belongs_in_checkpoint(std::string_view note) {
                                                            "cluster/transactions",
                                                            kBucketClaimNote,
                                                            "cluster/lowered-",
+                                                           "cluster/decommission/",
                                                            "cluster/group-operation"};
     // The states of share groups are written with their partitions.
     if (note.starts_with("share-")) return note.starts_with(cluster::kShareGroupNotes);

@@ -175,11 +175,6 @@ void ClusterMember::operate(Operation operation, std::uint64_t timeout_ms, Opera
     (*impl_->wake_)();
 }
 
-void ClusterMember::remove_member(cluster::NodeId node, std::function<void(Status)> done) {
-    impl_->admission_->remove(node, impl_->loop_.now_ms(), std::move(done));
-    (*impl_->wake_)();
-}
-
 ClusterMember::MetadataFacts ClusterMember::metadata_facts() const {
     const raft::Raft& raft = impl_->raft_->raft();
     MetadataFacts facts{.term = raft.term(),

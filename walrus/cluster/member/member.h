@@ -218,8 +218,6 @@ public:
     // kInvalidArgument: it must not be; kBusy: not as things are; kTimeout: it goes on, or did not
     // begin: ask again.
     void operate(Operation operation, std::uint64_t timeout_ms, OperationCallback done);
-    // Leader of the metadata only; others are told kNotLeader.  The node must hold no copies.
-    void remove_member(cluster::NodeId node, std::function<void(Status)> done);
     // Voters and learners of the metadata log, for status pages.
     struct MetadataFacts {
         std::uint64_t term = 0;

@@ -206,16 +206,7 @@ void ClusterMember::Impl::make_parts() {
             .is_noting = [this] { return (file_stale_ || file_busy_) && !file_failed_; },
             .has_note_failed = [this] { return file_failed_; }},
         file_.drained);
-    operators_.emplace(Operators::Parts{.self = {options_.id, boot_},
-                                        .state = state_,
-                                        .raft = *raft_,
-                                        .segments = *segments_,
-                                        .admission = *admission_,
-                                        .scrubber = *scrubber_,
-                                        .calls = *operator_calls_,
-                                        .propose = propose,
-                                        .now_ms = [this] { return loop_.now_ms(); },
-                                        .wall_ms = [this] { return loop_.wall_ms(); }});
+    make_operators();
     version_upgrade_.emplace(VersionUpgrade::Parts{
         .state = state_,
         .self = {options_.id, boot_},
@@ -230,6 +221,24 @@ void ClusterMember::Impl::make_parts() {
                                     .directory = options_.directory,
                                     .env = options_.env},
                     loop_);
+}
+
+void ClusterMember::Impl::make_operators() {
+    const auto propose = [this](cluster::CommandBody body, ProposeCallback done) {
+        proposals_->add(std::move(body), proposal_deadline_ms(), std::move(done),
+                        raft_->raft().term());
+        (*wake_)();
+    };
+    operators_.emplace(OperationContext{.self = {options_.id, boot_},
+                                        .state = state_,
+                                        .raft = *raft_,
+                                        .segments = *segments_,
+                                        .calls = *operator_calls_,
+                                        .propose = propose,
+                                        .now_ms = [this] { return loop_.now_ms(); },
+                                        .wall_ms = [this] { return loop_.wall_ms(); }},
+                       *scrubber_);
+    voter_changes_.emplace(state_, raft_->raft());
 }
 
 Status ClusterMember::Impl::close() {
@@ -277,6 +286,7 @@ void ClusterMember::Impl::tick() {
     departure_->tick(now, registered_);
     operator_calls_->tick(now);
     operators_->tick();
+    voter_changes_->tick(operators_->evacuated_brokers(), now);
     if (registered_) scrubber_->tick();
     // Commands must not pile up while earlier ones wait for their commit.
     if (leads_ &&

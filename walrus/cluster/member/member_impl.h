@@ -20,6 +20,7 @@
 #include "walrus/cluster/member/jobs.h"
 #include "walrus/cluster/member/joining/admission.h"
 #include "walrus/cluster/member/joining/claims.h"
+#include "walrus/cluster/member/joining/voter_changes.h"
 #include "walrus/cluster/member/member.h"
 #include "walrus/cluster/member/member_file.h"
 #include "walrus/cluster/member/min_in_sync_restorer.h"
@@ -58,6 +59,7 @@ private:
     // Returns the sum over all shards.  That of another shard can be two ticks old.
     StorageStatus storage_status() const;
     void make_parts();
+    void make_operators();
     void make_scrubber();
     void stop_listening();
     void start_timer();
@@ -113,6 +115,7 @@ private:
     std::optional<Calls> calls_;
     std::optional<Proposals> proposals_;
     std::optional<Admission> admission_;
+    std::optional<VoterChanges> voter_changes_;
     std::optional<Departure> departure_;
     std::optional<Calls> operator_calls_;
     std::optional<Scrubber> scrubber_;

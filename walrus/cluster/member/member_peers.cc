@@ -35,6 +35,10 @@ void ClusterMember::Impl::notice_nodes() {
     }
     registered_ = here;
     if (here && self->state == cluster::NodeState::kRemoved) {
+        // A controller of an earlier release marks a broker as removed while it still votes.
+        nodes_changed_ = counts_for_quorum(raft_->raft(), options_.id);
+        // It gets no heartbeats, so as the controller it would consider all other brokers dead.
+        if (nodes_changed_) return raft_->hand_over();
         return fail({Errc::kFenced,
                      "broker " + std::to_string(options_.id) + " was removed from the cluster"});
     }

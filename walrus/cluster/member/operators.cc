@@ -3,7 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "walrus/base/log.h"
+#include "walrus/cluster/member/joining/voter_changes.h"
+#include "walrus/cluster/metadata/output_status.h"
 #include "walrus/cluster/metadata/placement.h"
 #include "walrus/cluster/segments/repair/missing_replicas.h"
 
@@ -14,11 +15,8 @@ using cluster::NodeId;
 using cluster::NodeState;
 using cluster::SegmentState;
 
-constexpr std::uint64_t kStepTicks = 2;        // Between two looks at what goes on.
-constexpr std::size_t kChecksPerStep = 8'000;  // Partitions or segments.
+constexpr std::uint64_t kStepTicks = 2;  // Between two looks at what goes on.
 constexpr std::uint64_t kScanExpiryTicks = 200;
-// How long a seal must have stood still before an operator may give up what it waits for is the
-// controller's `stuck()`.
 constexpr const char* kNoController = "no controller is known: too few brokers are up or reachable";
 
 std::string name_of(NodeId node) {
@@ -39,7 +37,8 @@ const cluster::Topic* find_topic(const cluster::ClusterState& state, const std::
 
 }  // namespace
 
-Operators::Operators(Parts parts) : parts_(std::move(parts)) {
+Operators::Operators(OperationContext parts, Scrubber& scrubber)
+    : parts_(std::move(parts)), scrubber_(scrubber) {
     parts_.calls.set_handler(
         [this](NodeId, std::string_view request, const std::function<void(std::string)>& answer) {
             Result<OperationQuestion> question = decode_operation(request);
@@ -86,11 +85,12 @@ void Operators::route(const std::shared_ptr<Asked>& asked) {
                              : kNoController;
         return;
     }
-    asked->sent = true;
+    asked->sent_to = target;
     const std::uint64_t now = parts_.now_ms();
     const std::uint64_t left = asked->deadline_ms > now ? asked->deadline_ms - now : 1;
     parts_.calls.call(target, encode(asked->operation, left), asked->deadline_ms,
-                      [this, asked](const Result<std::string>& bytes) {
+                      [this, asked, target](const Result<std::string>& bytes) {
+                          if (asked->sent_to != target) return;
                           answered(asked, bytes ? decode_operation_answer(*bytes) : bytes.error());
                       });
 }
@@ -100,7 +100,7 @@ void Operators::answered(const std::shared_ptr<Asked>& asked, Result<std::string
     const bool elsewhere = !answer && answer.error().code == Errc::kNotLeader;
     if (elsewhere) {
         asked->why_not = answer.error().message;
-        asked->sent = false;  // To another one, at the next tick.
+        asked->sent_to = cluster::kNobody;  // To another one, at the next tick.
         return;
     }
     std::exchange(asked->done, nullptr)(std::move(answer));
@@ -111,7 +111,12 @@ void Operators::tick() {
     const std::uint64_t now = parts_.now_ms();
     const auto asked = asked_;
     for (const auto& each : asked) {
-        if (!each->done || each->sent) continue;
+        // A former controller may have exited without a response.
+        const NodeId target = responsible(each->operation);
+        if (each->operation.kind != OperationKind::kTransferTopic && target != cluster::kNobody &&
+            target != each->sent_to)
+            each->sent_to = cluster::kNobody;
+        if (!each->done || each->sent_to != cluster::kNobody) continue;
         if (now < each->deadline_ms) {
             route(each);
         } else {
@@ -120,10 +125,8 @@ void Operators::tick() {
     }
     std::erase_if(asked_, [](const auto& each) { return !each->done; });
 
-    std::erase_if(scans_, [&](const auto& entry) {
-        return ticks_ - entry.second.used_tick >= kScanExpiryTicks;
-    });
     if (ticks_ % kStepTicks == 0) {
+        decommissioner_.step();
         const auto running = running_;
         for (const RunningPtr& each : running) {
             if (!each->result) each->result = step(each);
@@ -142,26 +145,31 @@ void Operators::tick() {
 // --- where it is carried out ---
 
 void Operators::begin(Operation operation, std::uint64_t deadline_ms, OperationCallback done) {
-    if (operation.kind == OperationKind::kStartScrub)
-        parts_.scrubber.start_pass(operation.rate_bytes);
-    if (is_scrub(operation.kind)) return done(encode(parts_.scrubber.status()));
+    if (operation.kind == OperationKind::kStartScrub) scrubber_.start_pass(operation.rate_bytes);
+    if (is_scrub(operation.kind)) return done(encode(scrubber_.status()));
     auto running = std::make_shared<Running>();
     running->operation = std::move(operation);
     running->deadline_ms = deadline_ms;
     running->done = std::move(done);
-    running->begun_tick = ticks_;
+    running->broker_request.broker = running->operation.node;
     running_.push_back(running);
+    // A broker that was paused or cut off still believes that it has its former roles.
+    parts_.raft.read_barrier([running](const Status& status) {
+        running->is_current = status.has_value();
+        if (!status) running->result = not_leader();
+    });
 }
 
 Operators::Step Operators::step(const RunningPtr& running) {
+    if (!running->is_current) return {};
     const OperationKind kind = running->operation.kind;
     if (kind == OperationKind::kTransferTopic) return transfer_topic(running);
     if (kind == OperationKind::kTransferController) return transfer_controller(running);
-    if (!parts_.raft.leads()) return not_leader();
+    if (!is_current_controller(parts_.raft.raft())) return not_leader();
     switch (kind) {
-        case OperationKind::kDrain: return drain(running);
-        case OperationKind::kUndrain: return undrain(running);
-        case OperationKind::kRemove: return remove(running);
+        case OperationKind::kDrain:
+        case OperationKind::kUndrain:
+        case OperationKind::kRemove: return change_broker(*running);
         case OperationKind::kRepair: return repair();
         case OperationKind::kUncleanSeal: return unclean_seal(running);
         case OperationKind::kStartScrub:
@@ -170,18 +178,6 @@ Operators::Step Operators::step(const RunningPtr& running) {
         case OperationKind::kTransferController: break;
     }
     return {};
-}
-
-void Operators::propose(const RunningPtr& running, cluster::CommandBody body) {
-    if (std::exchange(running->proposed, true)) return;
-    // What became of it shows in the state.
-    parts_.propose(std::move(body),
-                   [running](const Result<cluster::CommandResult>&) { running->proposed = false; });
-}
-
-void Operators::set_state(const RunningPtr& running, NodeState state) {
-    const NodeId node = running->operation.node;
-    propose(running, cluster::SetNodeState{node, state, parts_.state.node(node)->version});
 }
 
 Operators::Step Operators::need_node(NodeId node) const {
@@ -196,176 +192,14 @@ Operators::Step Operators::need_node(NodeId node) const {
     return Error{Errc::kNotFound, what + name_of(node) + "; the cluster's brokers are " + ids};
 }
 
-// Without `node` every topic could still be written to.
-Operators::Step Operators::need_others(Running& running) const {
-    const NodeId node = running.operation.node;
-    std::uint64_t others = 0;
-    for (const auto& [id, each] : parts_.state.data().nodes) {
-        if (id != node && each.state == NodeState::kLive) ++others;
-    }
-    if (others == 0) {
-        return Error{Errc::kInvalidArgument,
-                     name_of(node) +
-                         " is the last live broker, so no other can take over; "
-                         "start or add another broker first"};
-    }
-    const auto& topics = parts_.state.data().topics;
-    auto at = topics.lower_bound(running.next_for_others);
-    for (std::size_t i = 0; i < kChecksPerStep && at != topics.end(); ++i, ++at) {
-        const cluster::Topic& topic = at->second;
-        if (topic.config.min_ack <= others) continue;
-        return Error{Errc::kInvalidArgument,
-                     "without " + name_of(node) + ", the number of live brokers would be " +
-                         std::to_string(others) + ", but partition " + topic.name + " needs " +
-                         std::to_string(topic.config.min_ack) +
-                         " to accept writes; add a broker first, or lower "
-                         "the replication factor: topics alter " +
-                         topic.name + " --replicas 1"};
-    }
-    running.next_for_others = at == topics.end() ? 0 : at->first;
-    running.others_suffice |= at == topics.end();
-    return {};
-}
-
-// A draining broker gets no new leadership, so partitions that were passed need no second check.
-bool Operators::may_lead_any(Running& running) const {
-    const auto& topics = parts_.state.data().topics;
-    auto at = topics.lower_bound(running.next_for_leader);
-    for (std::size_t i = 0; i < kChecksPerStep && at != topics.end(); ++i, ++at) {
-        const cluster::Segment& last = at->second.last();
-        if (last.state != SegmentState::kSealed && last.leader.node == running.operation.node)
-            break;
-    }
-    if (at != topics.end()) running.next_for_leader = at->first;
-    return at != topics.end();
-}
-
-Operators::Scan& Operators::scan_for(OperationKind kind, NodeId node) {
-    Scan& scan = scans_[{kind, node}];
-    scan.used_tick = ticks_;
-    return scan;
-}
-
-// --- nodes ---
-
-Operators::Step Operators::drain(const RunningPtr& running) {
-    const NodeId node = running->operation.node;
-    if (auto wrong = need_node(node)) return wrong;
-    switch (parts_.state.node(node)->state) {
-        case NodeState::kRemoved: break;
-        case NodeState::kDown:
-            return Error{
-                Errc::kBusy,
-                name_of(node) + " is down and cannot be drained; start, repair or remove it"};
-        case NodeState::kLive:
-            if (auto wrong = need_others(*running)) return wrong;
-            if (running->others_suffice) set_state(running, NodeState::kDraining);
-            return {};
-        case NodeState::kDraining:
-            if (may_lead_any(*running)) return {};
-            return name_of(node) + " is drained: it leads no partition and gets no new replicas";
-    }
-    return {};
-}
-
-Operators::Step Operators::undrain(const RunningPtr& running) {
-    const NodeId node = running->operation.node;
-    if (auto wrong = need_node(node)) return wrong;
-    const NodeState state = parts_.state.node(node)->state;
-    if (state == NodeState::kLive) return name_of(node) + " is live";
-    if (state == NodeState::kDown) {
-        return Error{Errc::kBusy, name_of(node) + " is down; it becomes live when it is started"};
-    }
-    set_state(running, NodeState::kLive);
-    return {};
-}
-
-Operators::Step Operators::remove(const RunningPtr& running) {
-    const NodeId node = running->operation.node;
-    const cluster::Node* known = parts_.state.node(node);
-    if (known == nullptr) return need_node(node);
-    const bool out = known->state == NodeState::kRemoved;
-    if (out && !parts_.raft.raft().conf().contains(node)) {
-        return name_of(node) + " was removed; its node id cannot be reused";
-    }
-    if (out) return {};  // Admission goes on with it.
-    if (auto too_few = need_others(*running)) {
-        parts_.segments.repair_planner().set_decommissioning(node, false);
-        return too_few;
-    }
-    if (!running->others_suffice) return {};
-    if (node == parts_.self.node) {
-        parts_.raft.hand_over();
-        return Error{Errc::kNotLeader,
-                     name_of(node) + " is transferring the controller role first"};
-    }
-    if (known->state == NodeState::kLive) {
-        set_state(running, NodeState::kDraining);
-        return {};
-    }
-    bool is_empty = false;
-    Step wrong = evacuate(node, is_empty);
-    parts_.segments.repair_planner().set_decommissioning(node, !wrong);
-    if (wrong) return wrong;
-    if (!is_empty || std::exchange(running->proposed, true)) return {};
-    parts_.admission.remove(node, parts_.now_ms(), [running](const Status& status) {
-        running->proposed = false;
-        if (!status && status.error().code == Errc::kInvalidArgument) {
-            running->result = status.error();
-        }
-    });
-    return {};
-}
-
-// The repair planner moves the replicas of sealed segments.  Open segments are rolled here.
-Operators::Step Operators::evacuate(NodeId node, bool& is_empty) {
-    constexpr std::size_t kRollsPerStep = 256;
-    Scan& scan = scan_for(OperationKind::kRemove, node);
-    Step wrong;
-    std::optional<StuckSeals> stuck;
-    const auto visit = [&](const cluster::Topic& topic,
-                           const cluster::Segment& segment) -> std::size_t {
-        const bool is_open = segment.state == SegmentState::kOpen;
-        const bool leads = is_open && segment.leader.node == node;
-        if (!leads && !segment.has_replica(node)) return 1;
-        ++scan.pending;
-        wrong = need_movable(node, topic, segment, stuck);
-        if (wrong) return kChecksPerStep;
-        if (!is_open || leads) return 1;
-        // Its leader begins a segment without the node.
-        const Operation roll{.kind = OperationKind::kTransferTopic, .topic = topic.name};
-        parts_.calls.call(segment.leader.node, encode(roll, 1'000), parts_.now_ms() + 1'000,
-                          [](const Result<std::string>&) {});
-        return kChecksPerStep / kRollsPerStep;
-    };
-    const bool has_more = scan.cursor.advance(parts_.state.data(), kChecksPerStep, visit);
-    is_empty = !has_more && scan.pending == 0;
-    if (wrong || !has_more) scans_.erase({OperationKind::kRemove, node});
-    return wrong;
-}
-
-Operators::Step Operators::need_movable(NodeId node, const cluster::Topic& topic,
-                                        const cluster::Segment& segment,
-                                        std::optional<StuckSeals>& stuck) const {
-    const auto is_live = [&](const cluster::ReplicaId& replica) {
-        return cluster::is_live_copy(parts_.state.data(), replica);
-    };
-    const bool is_sealing = segment.state == SegmentState::kSealing;
-    if (is_sealing && !stuck) stuck = parts_.segments.node().controller().stuck();
-    if (is_sealing && stuck && stuck->contains({topic.id, segment.number})) {
-        return Error{Errc::kInvalidArgument,
-                     "segment " + std::to_string(segment.number) + " of partition " + topic.name +
-                         " is waiting for offline replicas, and " + name_of(node) +
-                         " has one of them; start it, or accept the data loss with unclean-seal"};
-    }
-    if (segment.state == SegmentState::kSealed && segment.length > 0 &&
-        std::ranges::none_of(segment.replicas, is_live)) {
-        return Error{Errc::kInvalidArgument,
-                     name_of(node) + " is down and has the last replica of segment " +
-                         std::to_string(segment.number) + " of partition " + topic.name +
-                         "; start it so that the segment can be replicated, or delete the topic"};
-    }
-    return {};
+Operators::Step Operators::change_broker(Running& running) {
+    const Operation& operation = running.operation;
+    if (operation.kind == OperationKind::kRemove && parts_.state.node(operation.node) != nullptr)
+        return decommissioner_.decommission(running.broker_request);
+    if (auto wrong = need_node(operation.node)) return wrong;
+    return operation.kind == OperationKind::kDrain
+               ? decommissioner_.drain(running.broker_request)
+               : decommissioner_.undrain(running.broker_request);
 }
 
 // --- leaders ---
@@ -380,6 +214,10 @@ Operators::Step Operators::transfer_topic(const RunningPtr& running) {
     const NodeId to = operation.node;
     const bool begun = running->began_with != 0;
     const bool moved = begun && last.number > running->began_with;
+    if (last.state != SegmentState::kOpen) {
+        if (begun) return {};
+        return Error{Errc::kNotLeader, "the partition currently has no leader"};
+    }
     if (last.leader.node == to || (moved && to == cluster::kNobody)) {
         return name_of(last.leader.node) + " leads partition " + operation.topic;
     }
@@ -388,10 +226,8 @@ Operators::Step Operators::transfer_topic(const RunningPtr& running) {
                      name_of(last.leader.node) + " leads partition " + operation.topic +
                          " now, because another operation moved it; repeat the request"};
     }
-    if (last.state != SegmentState::kOpen || last.leader != parts_.self) {
-        if (begun) return {};
-        return Error{Errc::kNotLeader, "the partition currently has no leader"};
-    }
+    if (last.leader != parts_.self)
+        return Error{Errc::kNotLeader, "the leader of the partition has changed"};
     if (to != cluster::kNobody) {
         if (auto wrong = need_node(to)) return wrong;
         if (parts_.state.node(to)->state != NodeState::kLive) {
@@ -413,7 +249,7 @@ Operators::Step Operators::transfer_controller(const RunningPtr& running) {
     const raft::Raft& raft = parts_.raft.raft();
     if (raft.leader() == to) return name_of(to) + " is the controller";
     if (!parts_.raft.leads()) {
-        if (running->proposed) return {};
+        if (running->has_begun_transfer && raft.leader() == cluster::kNobody) return {};
         return not_leader();
     }
     if (auto wrong = need_node(to)) return wrong;
@@ -426,7 +262,7 @@ Operators::Step Operators::transfer_controller(const RunningPtr& running) {
     if (parts_.state.node(to)->state == NodeState::kDown) {
         return Error{Errc::kInvalidArgument, name_of(to) + " is down"};
     }
-    running->proposed = true;
+    running->has_begun_transfer = true;
     if (!raft.transferring()) static_cast<void>(parts_.raft.raft().transfer_leader(to));
     return {};
 }
@@ -435,10 +271,13 @@ Operators::Step Operators::transfer_controller(const RunningPtr& running) {
 
 Operators::Step Operators::repair() {
     const cluster::ClusterData& data = parts_.state.data();
-    Scan& scan = scan_for(OperationKind::kRepair, cluster::kNobody);
+    Scan& scan = repair_scan_;
+    if (ticks_ - scan.used_tick >= kScanExpiryTicks) scan = {};
+    scan.used_tick = ticks_;
     if (scan.segments == 0) parts_.segments.repair_planner().request_scan();
     const auto visit = [&](const cluster::Topic& topic, const cluster::Segment& segment) {
         ++scan.segments;
+        if (cluster::is_disposable(parts_.state, topic, segment)) return 1U;
         if (segment.length == 0 && segment.lost_records > 0) return 1U;
         if (cluster::live_replicas(data, segment) >= topic.config.replication_factor) return 1U;
         ++scan.under_replicated;
@@ -449,11 +288,12 @@ Operators::Step Operators::repair() {
     std::string message = std::to_string(scan.under_replicated) + " of " +
                           std::to_string(scan.segments) + " segments are under-replicated; " +
                           std::to_string(scan.pending) + " new replicas were requested";
-    scans_.erase({OperationKind::kRepair, cluster::kNobody});
+    scan = {};
     return message;
 }
 
 Operators::Step Operators::unclean_seal(const RunningPtr& running) {
+    if (auto& sealer = running->sealer) return sealer->step();
     const Operation& operation = running->operation;
     const cluster::Topic* topic = find_topic(parts_.state, operation.topic);
     if (topic == nullptr) {
@@ -464,48 +304,7 @@ Operators::Step Operators::unclean_seal(const RunningPtr& running) {
                      "an unclean seal needs a short reason, which is "
                      "recorded with the loss"};
     }
-    const auto lost = [&](const cluster::Segment& segment) {
-        const Offset end = segment.base + segment.length;
-        return "segment " + std::to_string(segment.number) + " of partition " + topic->name +
-               " was sealed with " + std::to_string(segment.length) + " records; offsets " +
-               std::to_string(end.value) + " to " +
-               std::to_string(end.value + segment.lost_records - 1) + " are lost";
-    };
-    if (running->began_with != 0) {
-        const cluster::Segment* sealed = topic->segment(running->began_with);
-        if (sealed == nullptr) return Error{Errc::kNotFound, "the segment was deleted meanwhile"};
-        if (sealed->state == SegmentState::kSealed) {
-            if (sealed->lost_records > 0) {
-                log(LogLevel::kWarn,
-                    lost(*sealed) + "; the operator's reason: " + operation.reason);
-                return lost(*sealed);
-            }
-            return "segment " + std::to_string(sealed->number) +
-                   " was sealed normally, and no records were lost";
-        }
-    }
-    const cluster::Segment& last = topic->last();
-    if (last.state != SegmentState::kSealing) {
-        const cluster::Node* leader = parts_.state.node(last.leader.node);
-        const bool waits = last.state == SegmentState::kOpen && leader != nullptr &&
-                           (!leader->serves() || leader->boot != last.leader.boot);
-        if (waits) return {};  // Its seal begins in a moment.
-        return Error{Errc::kInvalidArgument,
-                     "partition " + topic->name +
-                         " is not waiting for offline replicas, so it needs no "
-                         "unclean seal"};
-    }
-    const auto stuck = parts_.segments.node().controller().stuck();
-    const auto found = stuck.find({topic->id, last.number});
-    if (found == stuck.end()) return {};  // It may still end well.
-    running->began_with = last.number;
-    propose(running, cluster::UncleanSeal{.key = found->first,
-                                          .expect_epoch = last.epoch,
-                                          .content = found->second.content,
-                                          .holders = found->second.holders,
-                                          .reason = operation.reason,
-                                          .wall_ms = parts_.wall_ms()});
-    return {};
+    return running->sealer.emplace(parts_, *topic, operation.reason).step();
 }
 
 }  // namespace walrus::member

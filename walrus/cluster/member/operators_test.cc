@@ -144,9 +144,10 @@ TEST_F(OperatorsTest, WhatOnlyADeadNodeHasIsGivenUpByWordOnly) {
     EXPECT_FALSE(members_.append(topic, "not yet", 5'000));
     EXPECT_EQ(
         outcome(at, {.kind = Kind::kRemove, .node = dead}),
-        "invalid_argument: segment 1 of partition t is waiting for offline replicas, and broker " +
+        "invalid_argument: segment 1 of partition t is waiting for offline replicas, so broker " +
             std::to_string(dead) +
-            " has one of them; start it, or accept the data loss with unclean-seal");
+            " cannot give up its replica; start the brokers that are down, or accept the data loss "
+            "with `walrus-cli cluster unclean-seal t --partition 0 --reason TEXT`");
     const auto sealed =
         operate(at, {.kind = Kind::kUncleanSeal, .topic = "t", .reason = "disk is gone"}, 30'000);
     ASSERT_TRUE(sealed) << sealed.error().to_string();

@@ -1,6 +1,7 @@
 #include "walrus/cluster/member/voter_selection.h"
 
 #include <algorithm>
+#include <iterator>
 #include <tuple>
 #include <vector>
 
@@ -14,8 +15,7 @@ bool VoterSelection::has_state(cluster::NodeId id, cluster::NodeState state) con
 }
 
 bool VoterSelection::is_gone(cluster::NodeId id, std::uint64_t now_ms) {
-    if (!has_state(id, cluster::NodeState::kDown))
-        return has_state(id, cluster::NodeState::kRemoved);
+    if (!has_state(id, cluster::NodeState::kDown)) return false;
     Outage& outage = outages_[id];
     if (outage.version != state_.node(id)->version) outage = {state_.node(id)->version, now_ms};
     return now_ms - outage.since_ms >= kReplaceAfterMs;
@@ -32,12 +32,17 @@ std::size_t VoterSelection::wanted_voters() const {
 }
 
 std::optional<raft::ConfChangeStep> VoterSelection::next_step(
-    std::span<const cluster::NodeId> voters, std::span<const cluster::NodeId> ready,
-    std::uint64_t now_ms) {
+    const raft::ConfState& conf, std::span<const cluster::NodeId> ready,
+    const std::set<cluster::NodeId>& leaving, std::uint64_t now_ms) {
     using cluster::NodeId;
     using cluster::NodeState;
     using enum raft::ConfChangeKind;
-    if (ready.empty() && voters.size() <= 3) return std::nullopt;
+    const std::vector<NodeId>& voters = conf.voters;
+    const auto is_leaving = [&](NodeId id) {
+        return leaving.contains(id) || has_state(id, NodeState::kRemoved);
+    };
+    if (ready.empty() && voters.size() <= 3 && std::ranges::none_of(voters, is_leaving))
+        return std::nullopt;
     // A controller of an earlier release promotes every learner, and would undo a demotion.
     const std::size_t wanted =
         state_.cluster_version() < cluster::kClusterVersion4 ? SIZE_MAX : wanted_voters();
@@ -45,22 +50,31 @@ std::optional<raft::ConfChangeStep> VoterSelection::next_step(
     const auto voters_in_rack = [&](NodeId id) -> std::size_t& {
         return by_rack[rack_of(state_.data(), id)];
     };
-    for (const NodeId id : voters) voters_in_rack(id) += is_gone(id, now_ms) ? 0 : 1;
+    for (const NodeId id : voters)
+        voters_in_rack(id) += is_leaving(id) || is_gone(id, now_ms) ? 0 : 1;
     const NodeId worst = std::ranges::max(voters, {}, [&](NodeId id) {
-        return std::tuple(id != self_, is_gone(id, now_ms), has_state(id, NodeState::kDown),
+        return std::tuple(is_leaving(id), id != self_, is_gone(id, now_ms),
+                          has_state(id, NodeState::kDown) || has_state(id, NodeState::kRemoved),
                           voters_in_rack(id), id);
     });
     if (voters.size() > wanted) return raft::ConfChangeStep{kAddLearner, worst};
 
-    std::vector<NodeId> candidates(ready.begin(), ready.end());
-    std::erase_if(candidates, [&](NodeId id) { return has_state(id, NodeState::kRemoved); });
-    if (candidates.empty()) return std::nullopt;
-    const NodeId best = std::ranges::min(candidates, {}, [&](NodeId id) {
-        return std::tuple(!has_state(id, NodeState::kLive), voters_in_rack(id), id);
-    });
-    const bool is_better =
-        has_state(best, NodeState::kLive) &&
-        (is_gone(worst, now_ms) || voters_in_rack(best) + 1 < voters_in_rack(worst));
+    const auto may_vote = [&](NodeId id) {
+        return has_state(id, NodeState::kLive) && !is_leaving(id);
+    };
+    std::vector<NodeId> candidates;
+    std::ranges::copy_if(ready, std::back_inserter(candidates), may_vote);
+    if (candidates.empty()) {
+        // A running voter stays until the learner that will replace it has caught up.
+        const bool awaits_learner =
+            has_state(worst, NodeState::kDraining) && std::ranges::any_of(conf.learners, may_vote);
+        if (!is_leaving(worst) || awaits_learner) return std::nullopt;
+        return raft::ConfChangeStep{kAddLearner, worst};
+    }
+    const NodeId best = std::ranges::min(
+        candidates, {}, [&](NodeId id) { return std::tuple(voters_in_rack(id), id); });
+    const bool is_better = is_leaving(worst) || is_gone(worst, now_ms) ||
+                           voters_in_rack(best) + 1 < voters_in_rack(worst);
     if (voters.size() < wanted || is_better) return raft::ConfChangeStep{kAddVoter, best};
     return std::nullopt;
 }

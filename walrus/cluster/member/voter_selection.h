@@ -7,6 +7,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 
 #include "walrus/cluster/metadata/cluster_state.h"
@@ -24,9 +25,11 @@ public:
         : state_(state), self_(self) {}
 
     // Returns the next promotion or demotion, if one is needed.  `ready` lists the learners that
-    // have caught up.  It never demotes this broker.
-    std::optional<raft::ConfChangeStep> next_step(std::span<const cluster::NodeId> voters,
+    // have caught up.  `leaving` lists the brokers that are about to be removed.  This broker is
+    // demoted only if it is leaving.  The caller checks that the step leaves a live majority.
+    std::optional<raft::ConfChangeStep> next_step(const raft::ConfState& conf,
                                                   std::span<const cluster::NodeId> ready,
+                                                  const std::set<cluster::NodeId>& leaving,
                                                   std::uint64_t now_ms);
 
 private:
@@ -37,7 +40,7 @@ private:
 
     std::size_t wanted_voters() const;
     bool has_state(cluster::NodeId id, cluster::NodeState state) const;
-    // Returns true if the broker was removed, or has been down for kReplaceAfterMs.
+    // Returns true if the broker has been down for kReplaceAfterMs.
     bool is_gone(cluster::NodeId id, std::uint64_t now_ms);
 
     const cluster::ClusterState& state_;

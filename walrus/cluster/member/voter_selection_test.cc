@@ -27,7 +27,7 @@ struct Electorate {
             std::vector<cluster::NodeId> ready;
             for (const auto& [id, node] : metadata.state.data().nodes)
                 if (node.serves() && std::ranges::count(voters, id) == 0) ready.push_back(id);
-            const auto step = selection.next_step(voters, ready, now_ms);
+            const auto step = selection.next_step({.voters = voters}, ready, {}, now_ms);
             if (!step) return voters;
             std::erase(voters, step->node);
             if (step->kind == raft::ConfChangeKind::kAddVoter) voters.push_back(step->node);

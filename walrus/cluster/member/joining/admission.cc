@@ -53,19 +53,7 @@ void Admission::tick(std::uint64_t now_ms) {
     const std::vector<std::shared_ptr<Joining>> open = joining_;
     for (const auto& joining : open) step(joining, now_ms);
     std::erase_if(joining_, [](const auto& joining) { return joining->over; });
-    if (leads()) drop_removed_members();
-    if (leads()) adjust_voters(now_ms);
-    tick_leaving(now_ms);
 }
-
-void Admission::adjust_voters(std::uint64_t now_ms) {
-    raft::Raft& raft = parts_.raft;
-    if (raft.conf().joint()) return;
-    if (const auto step = voters_.next_step(raft.conf().voters, raft.promotable_learners(), now_ms))
-        static_cast<void>(raft.propose_conf_change({.steps = {*step}}));
-}
-
-// --- in ---
 
 void Admission::step(const std::shared_ptr<Joining>& joining, std::uint64_t now_ms) {
     Joining& it = *joining;
@@ -197,84 +185,6 @@ void Admission::refuse(Joining& joining, Errc code, std::string text) {
 void Admission::finish(Joining& joining, JoinAnswer answer) {
     joining.over = true;
     joining.answer(encode(answer));
-}
-
-// --- out ---
-
-void Admission::remove(cluster::NodeId node, std::uint64_t now_ms,
-                       std::function<void(Status)> done) {
-    if (const Status may = may_remove(node); !may) return done(may);
-    Leaving& leaving = leaving_[node];
-    leaving.done.push_back(std::move(done));
-    leaving.deadline_ms = now_ms + parts_.timeout_ms;
-    const cluster::Node& known = *parts_.state.node(node);
-    if (known.state == cluster::NodeState::kRemoved) return;
-    parts_.propose(cluster::SetNodeState{node, cluster::NodeState::kRemoved, known.version},
-                   [this, node](const Result<cluster::CommandResult>& result) {
-                       if (result && result->applied())
-                           return;  // Until it is out of the configuration.
-                       const auto found = leaving_.extract(node);
-                       if (found.empty()) return;
-                       Error why = result ? Error{Errc::kBusy,
-                                                  std::string("remove: ") +
-                                                      cluster::outcome_name(result->outcome) +
-                                                      ": drain the broker first, then try again"}
-                                          : result.error();
-                       for (const auto& each : found.mapped().done) each(why);
-                   });
-}
-
-Status Admission::may_remove(cluster::NodeId node) const {
-    const std::string id = std::to_string(node);
-    if (!leads()) {
-        return Error{Errc::kNotLeader, "remove: node " + std::to_string(parts_.raft.leader()) +
-                                           " leads the metadata; ask it"};
-    }
-    if (parts_.state.node(node) == nullptr) {
-        return Error{Errc::kNotFound, "remove: there is no node " + id};
-    }
-    const raft::ConfState& conf = parts_.raft.conf();
-    if (conf.voters.size() == 1 && conf.is_voter(node)) {
-        return Error{Errc::kInvalidArgument,
-                     "remove: node " + id + " is the last voter; stop the cluster instead"};
-    }
-    return {};
-}
-
-// One at a time; refused now means tried again at the next tick.
-void Admission::drop_removed_members() {
-    for (const cluster::NodeId id : parts_.raft.conf().members()) {
-        const cluster::Node* node = parts_.state.node(id);
-        if (node == nullptr || node->state != cluster::NodeState::kRemoved) continue;
-        static_cast<void>(
-            parts_.raft.propose_conf_change({.steps = {{raft::ConfChangeKind::kRemove, id}}}));
-        return;
-    }
-}
-
-bool Admission::is_out(cluster::NodeId node) const {
-    const cluster::Node* known = parts_.state.node(node);
-    return known != nullptr && known->state == cluster::NodeState::kRemoved &&
-           !parts_.raft.conf().contains(node) &&
-           !parts_.raft.conf_at(parts_.raft.log().commit_index()).contains(node);
-}
-
-void Admission::tick_leaving(std::uint64_t now_ms) {
-    std::vector<std::pair<std::function<void(Status)>, Status>> over;
-    for (auto at = leaving_.begin(); at != leaving_.end();) {
-        const bool out = is_out(at->first);
-        if (!out && now_ms < at->second.deadline_ms) {
-            ++at;
-            continue;
-        }
-        Status status;
-        if (!out) {
-            status = Error{Errc::kTimeout, "remove: not agreed on in time; look, and ask again"};
-        }
-        for (auto& done : at->second.done) over.emplace_back(std::move(done), status);
-        at = leaving_.erase(at);
-    }
-    for (const auto& [done, status] : over) done(status);
 }
 
 }  // namespace walrus::member

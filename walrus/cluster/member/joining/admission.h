@@ -1,22 +1,17 @@
-// Admission: takes nodes into the cluster and out of it, on the node that leads the metadata log.
+// Admission: adds brokers to the cluster, on the controller.
 //
-// Who comes in is first registered under its disk id, so that no other process can come under the
-// same id, and then made a learner; VoterSelection may promote it when it has caught up.  Who goes
-// is first marked as removed, which is refused while it holds copies, and then taken out of the
-// configuration; a leader that finds a removed node in its configuration finishes what another
-// began.
+// A new broker is first registered with its disk id, so that no other process can join under the
+// same id.  It then becomes a learner, which VoterChanges may promote when it has caught up.
 #pragma once
 
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "walrus/cluster/member/joining/join_message.h"
 #include "walrus/cluster/member/member.h"
-#include "walrus/cluster/member/voter_selection.h"
 #include "walrus/cluster/metadata/cluster_state.h"
 #include "walrus/raft/raft.h"
 
@@ -37,7 +32,6 @@ public:
 
     // A question of join(); `answer` is called once, perhaps later.
     void asked(std::string question, std::uint64_t now_ms, std::function<void(std::string)> answer);
-    void remove(cluster::NodeId node, std::uint64_t now_ms, std::function<void(Status)> done);
     // Goes on with what is open.
     void tick(std::uint64_t now_ms);
 
@@ -49,10 +43,6 @@ private:
         bool registering = false;
         bool over = false;
     };
-    struct Leaving {
-        std::uint64_t deadline_ms = 0;
-        std::vector<std::function<void(Status)>> done;
-    };
 
     bool leads() const { return parts_.raft.role() == raft::Role::kLeader; }
     void step(const std::shared_ptr<Joining>& joining, std::uint64_t now_ms);
@@ -62,17 +52,9 @@ private:
     void finish(Joining& joining, JoinAnswer answer);
     JoinAnswer redirect() const;
     bool may_join(Joining& joining);
-    void drop_removed_members();
-    // Proposes the next promotion or demotion.  One that Raft rejects is retried at the next tick.
-    void adjust_voters(std::uint64_t now_ms);
-    Status may_remove(cluster::NodeId node) const;
-    bool is_out(cluster::NodeId node) const;
-    void tick_leaving(std::uint64_t now_ms);
 
     const Parts parts_;
-    VoterSelection voters_{parts_.state, parts_.self.node};
     std::vector<std::shared_ptr<Joining>> joining_;
-    std::map<cluster::NodeId, Leaving> leaving_;
 };
 
 }  // namespace walrus::member

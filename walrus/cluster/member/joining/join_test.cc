@@ -32,7 +32,10 @@ protected:
     }
     Status remove(cluster::NodeId at, cluster::NodeId node) {
         std::optional<Status> removed;
-        members_[at].remove_member(node, [&](Status status) { removed = std::move(status); });
+        members_[at].operate({.kind = OperationKind::kRemove, .node = node}, 20'000,
+                             [&](const Result<std::string>& result) {
+                                 removed = result ? Status() : result.error();
+                             });
         EXPECT_TRUE(members_.run_until([&] { return removed.has_value(); }));
         return *removed;
     }
@@ -227,22 +230,6 @@ TEST_F(JoinTest, AnotherVersionIsRefused) {
     std::string other = **answer;
     other[0] = 3;
     EXPECT_EQ(decode_join_answer(other).error().code, Errc::kUnsupported);
-}
-
-TEST_F(JoinTest, WhoHoldsCopiesOrIsTheLastVoterStays) {
-    start_first();
-    EXPECT_EQ(remove(1, 1).error().code, Errc::kInvalidArgument);
-    EXPECT_EQ(remove(1, 5).error().code, Errc::kNotFound);
-    ASSERT_TRUE(members_.join(2, TestMembers::address_of(1)));
-    ASSERT_TRUE(members_.start(2));
-    ASSERT_TRUE(members_.wait_for_live(2));
-    cluster::TopicConfig config = single_config();
-    config.replication_factor = 2;
-    members_.create_topic(1, "t", config);
-    EXPECT_EQ(remove(members_[1].controller(), 2).error().code, Errc::kBusy);
-    const cluster::NodeId follower = members_[1].controller() == 1 ? 2 : 1;
-    EXPECT_EQ(remove(follower, 2).error().code, Errc::kNotLeader);
-    EXPECT_EQ(members_[1].metadata_facts().voters.size(), 2U);
 }
 
 TEST_F(JoinTest, ADamagedMemberFileIsNotBelieved) {

@@ -1,0 +1,69 @@
+#include "walrus/cluster/member/joining/voter_changes.h"
+
+#include <algorithm>
+#include <vector>
+
+namespace walrus::member {
+namespace {
+
+constexpr std::uint64_t kProbeLifetimeMs = 2'000;
+
+}  // namespace
+
+bool is_current_controller(const raft::Raft& raft) {
+    return raft.role() == raft::Role::kLeader &&
+           raft.log().matches(raft.log().applied_index(), raft.term());
+}
+
+bool counts_for_quorum(const raft::Raft& raft, cluster::NodeId broker) {
+    return raft.conf().is_voter(broker) || raft.conf_at(raft.log().commit_index()).is_voter(broker);
+}
+
+void VoterChanges::tick(const std::set<cluster::NodeId>& leaving, std::uint64_t now_ms) {
+    if (!is_current_controller(raft_) || raft_.conf().joint()) return;
+    drop_removed_learner();
+    const auto step =
+        selection_.next_step(raft_.conf(), raft_.promotable_learners(), leaving, now_ms);
+    if (!step) return;
+    if (!probe_ || probe_->term != raft_.term() || now_ms - probe_->started_ms >= kProbeLifetimeMs)
+        probe_ = Probe{raft_.term(), raft_.heartbeat_round(), raft_.log().commit_index(), now_ms};
+    if (!leaves_live_majority(*probe_, *step)) return;
+    // Raft rejects the change while another one is in flight.  A later tick then repeats it.
+    static_cast<void>(raft_.propose_conf_change({.steps = {*step}}));
+    probe_.reset();
+}
+
+void VoterChanges::drop_removed_learner() {
+    for (const cluster::NodeId id : raft_.conf().learners) {
+        const cluster::Node* const node = state_.node(id);
+        if (node == nullptr || node->state != cluster::NodeState::kRemoved) continue;
+        static_cast<void>(
+            raft_.propose_conf_change({.steps = {{raft::ConfChangeKind::kRemove, id}}}));
+        return;
+    }
+}
+
+bool VoterChanges::has_responded(const Probe& probe, cluster::NodeId broker) const {
+    if (broker == raft_.id()) return true;
+    const cluster::Node* const node = state_.node(broker);
+    const auto found = raft_.progress().find(broker);
+    if (node == nullptr || found == raft_.progress().end()) return false;
+    const raft::Progress& progress = found->second;
+    return node->state != cluster::NodeState::kDown && progress.recent_active &&
+           progress.read_round > probe.heartbeat_round && progress.match() >= probe.commit_index;
+}
+
+bool VoterChanges::leaves_live_majority(const Probe& probe,
+                                        const raft::ConfChangeStep& step) const {
+    std::vector<cluster::NodeId> voters = raft_.conf().voters;
+    std::erase(voters, step.node);
+    if (step.kind == raft::ConfChangeKind::kAddVoter) {
+        if (!has_responded(probe, step.node)) return false;
+        voters.push_back(step.node);
+    }
+    const auto live =
+        std::ranges::count_if(voters, [&](cluster::NodeId id) { return has_responded(probe, id); });
+    return 2 * live > std::ssize(voters);
+}
+
+}  // namespace walrus::member
