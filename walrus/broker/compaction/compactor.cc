@@ -27,7 +27,10 @@ CompactionRules compaction_rules(const ClusterConfigs& configs,
 
 // Only the shard of the compacted partition knows whether its output is in use or being written.
 // The main shard knows all partitions, so it deletes the output of those that no longer exist.
+// An output without a leader cannot be written, and is left to the controller.
 bool is_responsible_for(const Core& core, const cluster::Topic& output) {
+    if (core.leader_of(output) == cluster::kNobody)
+        return core.cluster_member != nullptr && core.member->controller() == core.self();
     if (!core.leads(output)) return false;
     const cluster::Topic* const source = cluster::compacted_partition(core.state(), output);
     return source != nullptr ? core.member->owns(source->id) : core.cluster_member != nullptr;

@@ -34,6 +34,8 @@ Assignment ClusterPartitionView::assignment() const {
         if (part == nullptr) continue;
         for (const auto& [number, segment] : part->segments) {
             if (segment.replicas.empty()) continue;
+            // The empty last segment of an output may wait for lost brokers indefinitely.
+            if (part->is_companion() && segment.state == cluster::SegmentState::kSealing) continue;
             for (const cluster::NodeId node : assigned)
                 if (!segment.has_replica(node)) adding.insert(node);
             for (const cluster::ReplicaId& stray : cluster::stray_copies(found->config, segment))

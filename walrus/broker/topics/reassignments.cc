@@ -8,6 +8,7 @@
 #include "walrus/broker/partition/replica_status.h"
 #include "walrus/broker/topics/topic_config_table.h"
 #include "walrus/cluster/metadata/reassignment.h"
+#include "walrus/cluster/metadata/removed_brokers.h"
 
 namespace walrus::broker {
 namespace {
@@ -27,13 +28,22 @@ bool is_target_complete(const Core& core, const cluster::Topic& partition,
 
 bool has_added_replicas(const cluster::Topic* partition) {
     return partition != nullptr && std::ranges::any_of(partition->segments, [&](const auto& entry) {
+               if (partition->is_companion() && entry.second.length == 0) return false;
                return !cluster::added_replicas(partition->config, entry.second.replicas).empty();
            });
+}
+
+// An assignment can name a removed broker if it was proposed at the time of the removal.
+bool needs_monitoring(const Core& core, const cluster::Topic& partition) {
+    return cluster::has_reassignment(partition.config) ||
+           cluster::without_removed_brokers(core.state(), partition.config).has_value();
 }
 
 // Returns the config that ends the partition's reassignment, or nothing if it cannot end yet.
 std::optional<cluster::TopicConfig> config_after_reassignment(const Core& core,
                                                               const cluster::Topic& partition) {
+    if (auto released = cluster::without_removed_brokers(core.state(), partition.config))
+        return released;
     const std::vector<cluster::NodeId> target = cluster::reassignment_of(partition.config).target;
     if (!target.empty()) {
         if (!is_target_complete(core, partition, target)) return std::nullopt;
@@ -115,7 +125,7 @@ Result<cluster::TopicConfig> without_target(const Core& core, const cluster::Top
 }
 
 void ReassignmentMonitor::update(const cluster::Topic& partition) {
-    if (partition.is_companion() || !cluster::has_reassignment(partition.config)) return;
+    if (partition.is_companion() || !needs_monitoring(core_, partition)) return;
     if (partitions_.empty()) core_.later([this] { check_some(); }, kReassignmentCheckMs);
     partitions_.insert(partition.id);
 }
@@ -127,7 +137,7 @@ void ReassignmentMonitor::check_some() {
            proposed_.size() < kReassignmentProposals) {
         const cluster::TopicId id = *at++;
         const cluster::Topic* const partition = core_.topic(id);
-        if (partition == nullptr || !cluster::has_reassignment(partition->config)) {
+        if (partition == nullptr || !needs_monitoring(core_, *partition)) {
             partitions_.erase(id);
             continue;
         }

@@ -19,7 +19,8 @@ Result<cluster::TopicConfig> with_target(const Core& core, const cluster::Topic&
 Result<cluster::TopicConfig> without_target(const Core& core, const cluster::Topic& partition);
 
 // On the controller, completes a reassignment once its target brokers have the whole partition, and
-// forgets a cancelled one once its replicas are removed.  It runs on the main loop.
+// forgets a cancelled one once its replicas are removed.  It also ends assignments and
+// reassignments that name a removed broker.  It runs on the main loop.
 class ReassignmentMonitor {
 public:
     explicit ReassignmentMonitor(Core& core) : core_(core) {}

@@ -39,6 +39,15 @@ protected:
         world_.run_for(3'000);
         return result.value();
     }
+    std::string decommission(cluster::NodeId id) {
+        std::string message;
+        world_.member(4).operate({member::OperationKind::kRemove, id}, 20'000,
+                                 [&](const Result<std::string>& result) {
+                                     message = result ? *result : result.error().message;
+                                 });
+        EXPECT_TRUE(world_.run_until([&] { return !message.empty(); }));
+        return message;
+    }
     PartitionInfo info() { return world_[1].find("t", 0)->info(); }
     Assignment assignment() { return world_[1].find("t", 0)->assignment(); }
     const cluster::Topic& partition() { return *world_.member(1).state().find_topic("t"); }
@@ -102,6 +111,56 @@ TEST_P(ReassignmentTest, AMoveToADeadBrokerWaitsAndDoesNotSpreadToNewPartitions)
     EXPECT_THAT(info().offline, ElementsAre(3));
     ASSERT_TRUE(world_.change(1, "t", {.partitions = 2}));
     EXPECT_FALSE(world_[1].find("t", 1)->assignment().is_moving);
+}
+
+TEST_P(ReassignmentTest, RemovingATargetBrokerCancelsTheMove) {
+    const cluster::TopicConfig before = partition().config;
+    ASSERT_TRUE(reassign({3, 4}));
+    const cluster::TopicConfig moving = partition().config;
+    world_.kill(3);
+    EXPECT_THAT(decommission(3), ::testing::HasSubstr("reassignment of 1 partitions"));
+    EXPECT_FALSE(assignment().is_moving);
+    ASSERT_TRUE(world_.run_until([&] { return partition().config == before; }));
+    EXPECT_THAT(storing_brokers(), ElementsAre(1, 2));
+
+    // A broker that has not heard of the removal yet starts the same move again.
+    world_.member(4).propose(cluster::UpdateTopic{partition().id, partition().version, moving},
+                             [](const auto&) {});
+    ASSERT_TRUE(world_.run_until([&] { return partition().config == moving; }));
+    EXPECT_TRUE(world_.run_until([&] { return partition().config == before; }));
+}
+
+TEST_P(ReassignmentTest, RemovingAnOriginalBrokerLetsTheMoveFinish) {
+    ASSERT_TRUE(reassign({3, 4}));
+    world_.kill(2);
+    EXPECT_THAT(decommission(2), ::testing::HasSubstr("was removed"));
+    throttle_broker_3("100000000");
+    ASSERT_TRUE(world_.run_until([&] { return !assignment().is_moving; }));
+    EXPECT_THAT(storing_brokers(), ElementsAre(3, 4));
+    EXPECT_EQ(world_.consume("t").size(), 10U);
+}
+
+TEST_P(ReassignmentTest, OneOfTwoConcurrentMovesWinsWhileControllersCrash) {
+    throttle_broker_3("100000000");
+    world_.network().set_delay_ms(5);
+    int accepted = 0;
+    const auto count = [&](const Status& status) { accepted += status ? 1 : 0; };
+    world_[3].assign({"t", 0}, {3, 4}, count);
+    world_[4].assign({"t", 0}, {4, 3}, count);
+    ASSERT_TRUE(world_.run_until([&] { return accepted == 2; }));
+    const std::vector<BrokerId> target = assignment().nodes;
+    ASSERT_TRUE(assignment().is_moving);
+    for (std::uint64_t run_ms = 0; run_ms < 200; run_ms += 40) {
+        const cluster::NodeId controller = world_.controller();
+        world_.run_for(run_ms);
+        world_.kill(controller);
+        world_.start(controller);
+        ASSERT_TRUE(world_.wait_for_live(4));
+    }
+    ASSERT_TRUE(world_.run_until([&] { return !assignment().is_moving; }));
+    EXPECT_EQ(info().replicas, target);
+    EXPECT_THAT(storing_brokers(), ElementsAre(3, 4));
+    EXPECT_EQ(world_.consume("t").size(), 10U);
 }
 
 INSTANTIATE_TEST_SUITE_P(AutomaticAndManual, ReassignmentTest, ::testing::Bool());

@@ -1,0 +1,115 @@
+// Operators' actions on a compacted partition whose outputs are on a lost broker.
+#include <gmock/gmock.h>
+
+#include "walrus/broker/testing/test_remote.h"
+#include "walrus/cluster/metadata/placement.h"
+
+namespace walrus::broker {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+
+// The topic "t" is compacted, and only broker 3 stores it.
+class LostOutputTest : public ::testing::Test {
+protected:
+    void SetUp() override {
+        TopicSpec spec{"t", 1, 1, {{"cleanup.policy", "compact"}, {"max.compaction.lag.ms", "1"}}};
+        spec.assignments = {{3}};
+        ASSERT_TRUE(world_.create(1, spec));
+        append_and_compact({"a=1", "b=1", "a=2"});
+    }
+    const cluster::ClusterState& state() { return world_.member(1).state(); }
+    const cluster::Topic& partition() { return *state().find_topic("t"); }
+    void append_and_compact(const RemoteCluster::Texts& texts) {
+        cluster_.append("t", texts);
+        const Offset end = world_.end_offset(world_.leader("t"), "t").value();
+        ASSERT_TRUE(world_.run_until([&] { return partition().compacted.end == end; }, 120'000));
+        world_.run_for(100);
+    }
+    void lose_broker_3() {
+        world_.kill(3);
+        ASSERT_TRUE(world_.run_until([&] { return !state().node(3)->serves(); }));
+    }
+    // Returns the message of the result or of the error.
+    std::string operate(member::OperationKind kind) {
+        std::string message;
+        world_.member(1).operate({.kind = kind, .node = 3, .topic = "t", .reason = "lost"}, 20'000,
+                                 [&](const Result<std::string>& result) {
+                                     message = result ? *result : result.error().message;
+                                 });
+        EXPECT_TRUE(world_.run_until([&] { return !message.empty(); }));
+        return message;
+    }
+    std::string seal() { return operate(member::OperationKind::kUncleanSeal); }
+    std::string decommission() { return operate(member::OperationKind::kRemove); }
+    void propose(cluster::CommandBody command) {
+        world_.member(1).propose(std::move(command), [](const auto& result) {
+            EXPECT_TRUE(result && result->applied());
+        });
+        world_.run_for(100);
+    }
+
+    TestBucket bucket_;
+    RemoteCluster cluster_{bucket_.options(3'600'000)};
+    World& world_ = cluster_.world_;
+};
+
+TEST_F(LostOutputTest, AnUncleanSealCoversTheOutputAndCompactionContinues) {
+    bucket_.set_down(true);
+    append_and_compact({"b=2"});
+    lose_broker_3();
+    EXPECT_THAT(decommission(), HasSubstr("unclean-seal t --partition 0"));
+    EXPECT_THAT(seal(), HasSubstr("compacted records of partition t at offsets 0 to 3 are lost"));
+    EXPECT_THAT(decommission(), HasSubstr("was removed"));
+    bucket_.set_down(false);
+    cluster_.append("t", {"a=3", "b=3"});
+    EXPECT_THAT(cluster_.committed("t"), ::testing::IsSupersetOf({"a=3", "b=3"}));
+    append_and_compact({"a=4"});
+    EXPECT_THAT(cluster_.committed("t"), ElementsAre("b=3", "a=4"));
+}
+
+TEST_F(LostOutputTest, TheBucketReplacesALostOutput) {
+    append_and_compact({"c=1"});
+    ASSERT_TRUE(world_.run_until([&] { return partition().first().base > Offset{0}; }));
+    ASSERT_NE(cluster_.checkpoint(), 0U);
+    lose_broker_3();
+    EXPECT_THAT(seal(), HasSubstr("compacted records"));
+    append_and_compact({"d=1"});
+    EXPECT_THAT(cluster_.committed("t"), ElementsAre("b=1", "a=2", "c=1", "d=1"));
+}
+
+TEST_F(LostOutputTest, AnEmptyOpenSegmentBlocksNeitherAReassignmentNorADecommission) {
+    const auto is_moving = [&] { return world_[1].find("t", 0)->assignment().is_moving; };
+    world_[1].assign({"t", 0}, {2}, [](const Status& status) { EXPECT_TRUE(status); });
+    ASSERT_TRUE(world_.run_until(is_moving));
+    ASSERT_TRUE(world_.run_until([&] { return !is_moving(); }));
+    // The output's last segment returns to broker 3, which dies before the segment moves again.
+    world_.kill(3);
+    const cluster::Topic& output = *state().topic(partition().compacted.companion);
+    propose(cluster::SealAndOpen{
+        {output.id, output.last().number},
+        output.last().epoch,
+        {},
+        output.last().replicas,
+        cluster::place_segment(state().data(), {.config = output.config, .leader = 3}).value()});
+    ASSERT_TRUE(
+        world_.run_until([&] { return output.last().state == cluster::SegmentState::kSealing; }));
+    EXPECT_FALSE(is_moving());
+    EXPECT_THAT(decommission(), HasSubstr("was removed"));
+    EXPECT_THAT(cluster_.committed("t"), ElementsAre("b=1", "a=2"));
+}
+
+TEST_F(LostOutputTest, TheControllerDeletesAnUnfinishedOutputWithoutALeader) {
+    world_.kill(3);
+    const cluster::TopicConfig config = state().topic(partition().compacted.companion)->config;
+    propose(
+        cluster::CreateTopic{"/compacted/t@1", config,
+                             cluster::place_segment(state().data(), {.config = config}).value()});
+    ASSERT_NE(state().find_topic("/compacted/t@1"), nullptr);
+    EXPECT_TRUE(world_.run_until([&] { return state().find_topic("/compacted/t@1") == nullptr; }));
+    EXPECT_NE(state().topic(partition().compacted.companion), nullptr);
+}
+
+}  // namespace
+}  // namespace walrus::broker
