@@ -1,5 +1,6 @@
 #include "walrus/node/cluster/cluster_facts.h"
 
+#include "walrus/cluster/metadata/output_status.h"
 #include "walrus/cluster/metadata/reassignment.h"
 #include "walrus/cluster/segments/repair/missing_replicas.h"
 
@@ -34,6 +35,7 @@ void count(const cluster::ClusterState& state, const cluster::Topic& topic,
     }
     // A segment whose records are all lost has nothing to replicate.
     if (segment.length == 0 && segment.lost_records > 0) return;
+    if (cluster::is_disposable(state, topic, segment)) return;
     const bool is_under_replicated = serving < topic.config.replication_factor;
     if (is_under_replicated) ++facts.under_replicated;
     if (!is_under_replicated && !cluster::is_pinned(topic.config)) return;
@@ -58,11 +60,12 @@ bool ClusterCount::go_on() {
     const cluster::ClusterState& state = member_.state();
     const auto visit = [&](const cluster::Topic& topic, const cluster::Segment& segment) {
         count(state, topic, segment, facts_);
-        racks_.visit(topic, segment);
+        if (!cluster::is_disposable(state, topic, segment)) racks_.visit(topic, segment);
         if (&segment != &topic.last()) return 1U;
         ++facts_.topics;
         const bool is_open = segment.state == cluster::SegmentState::kOpen;
         if (is_open && segment.leader == member_.self()) ++facts_.segments_led;
+        if (topic.is_companion()) return 1U;  // Compaction output is read without a leader.
         if (!is_open || !serves(state, segment.leader.node)) ++facts_.without_leader;
         return 1U;
     };

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "walrus/cluster/metadata/output_status.h"
 #include "walrus/cluster/metadata/racks.h"
 #include "walrus/node/cluster/stop_check.h"
 
@@ -34,7 +35,8 @@ void RackCheck::visit(const cluster::Topic& partition, const cluster::Segment& s
             replicas += std::ranges::binary_search(rack.survivors, replica.node) ? 1 : 0;
         if (stays_available(partition.config, segment, replicas, rack.survivors.size())) continue;
         rack.last_stopped = partition.id;
-        if (rack.stopped_partitions++ == 0) rack.example = partition.name;
+        if (rack.stopped_partitions++ == 0)
+            rack.example = cluster::public_partition_name(partition);
     }
 }
 

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "walrus/cluster/metadata/output_status.h"
+
 namespace walrus::node {
 namespace {
 
@@ -59,6 +61,7 @@ StopCheck::Without StopCheck::without_node(const cluster::Topic& topic,
 
 void StopCheck::Topics::add(const std::string& name) {
     constexpr std::size_t kNamed = 5;
+    if (!seen.insert(name).second) return;
     if (count++ < kNamed) names += (names.empty() ? "" : ", ") + name;
     if (count == kNamed + 1) names += ", ...";
 }
@@ -67,11 +70,14 @@ bool StopCheck::go_on() {
     constexpr std::size_t kSegmentsPerTurn = 1'000;
     const auto visit = [this](const cluster::Topic& topic, const cluster::Segment& segment) {
         if (std::exchange(current_, topic.id) != topic.id) worst_ = Without::kGoesOn;
-        racks_.visit(topic, segment);
-        worst_ = std::max(worst_, without_node(topic, segment));
+        if (!cluster::is_disposable(state_, topic, segment)) {
+            racks_.visit(topic, segment);
+            worst_ = std::max(worst_, without_node(topic, segment));
+        }
         if (&segment != &topic.last()) return 1U;
-        if (worst_ == Without::kWaits) waiting_.add(topic.name);
-        if (worst_ == Without::kWaitsAlways) always_waiting_.add(topic.name);
+        if (worst_ == Without::kWaits) waiting_.add(cluster::public_partition_name(topic));
+        if (worst_ == Without::kWaitsAlways)
+            always_waiting_.add(cluster::public_partition_name(topic));
         return 1U;
     };
     return cursor_.advance(state_.data(), kSegmentsPerTurn, visit);

@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -34,6 +35,7 @@ public:
 
 private:
     struct Topics {
+        std::set<std::string> seen;  // A partition and its compaction output count once.
         std::size_t count = 0;
         std::string names = {};  // Of the first few.
 

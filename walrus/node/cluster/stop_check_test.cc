@@ -57,6 +57,13 @@ protected:
     std::vector<cluster::NodeId> voters_;
 };
 
+TEST_F(StopCheckTest, UnsealedCompactionOutputIsNoReasonToWait) {
+    for (const cluster::NodeId id : {4U, 5U}) add(id);
+    create("/compacted/orders@1");
+    set(3, cluster::NodeState::kDown);
+    EXPECT_THAT(check(1).reasons(), IsEmpty());
+}
+
 TEST_F(StopCheckTest, OneOfThreeMayGoAndNoSecondOne) {
     create("orders");
     for (const cluster::NodeId node : {1, 2, 3}) {

@@ -164,6 +164,7 @@ ExitCode topics(const Context& context) {
     std::map<std::string, std::uint64_t> counts;
     for (const Json& segment : (*answer)["segments"]) {
         const std::string name = segment["topic"];
+        if (name.starts_with('/')) continue;  // Compaction output is not a partition of its own.
         by_name[name] = segment;
         ++counts[name];
     }
