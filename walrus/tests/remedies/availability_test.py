@@ -111,6 +111,27 @@ class Changes(RemedyCase):
         cluster.replace(lost)
         cluster.await_health()
 
+    def test_a_rejected_decommission_names_its_remedy(self):
+        cluster = self.start_cluster()
+        single = self.topic_with_record("-r 1")
+        replicated = self.topic_with_record()
+        lost = cluster.leader(single)
+        lost.kill()
+        _, leaving = cluster
+        until("a dead broker", lambda: cluster.first.metric("walrus_live_nodes") == 2)
+
+        def rejection(broker):
+            done = cluster.first.try_run(f"walrus-cli cluster decommission {broker.id}")
+            self.assertEqual(done.returncode, 2, done.stdout + done.stderr)
+            return done.stderr
+
+        self.cli(re.search("topics alter .*", rejection(leaving))[0])
+        self.assertIn(f"decommission the brokers that are down ({lost.id})", rejection(leaving))
+        cluster.first.run(re.search("`(.*unclean-seal.*)`", rejection(lost))[1])
+        for broker in (lost, leaving):
+            self.cli(f"cluster decommission {broker.id}")
+        self.assertEqual(self.cli(f"consume {replicated} -n 1"), "the first record\n")
+
     def test_a_longer_session_timeout_tolerates_pauses(self):
         cluster = self.start_cluster(broker_session_timeout_ms=500)
 
