@@ -9,7 +9,7 @@ walrus_room(broker
           partition/tail_cache.h partition/time_index.h partition/waiting_room.h text/put_queue.h
           text/record_service.h text/records.h text/shared_cursor.h topics/cluster_configs.h
           topics/topic_config_table.h topics/topic_names.h topics/topic_uuids.h
-          topics/reassignments.h partition/sparse_rollover.h
+          topics/reassignments.h partition/sparse_rollover.h topics/topic_checks.h
           transactions/pending_offsets.h transactions/transaction.h
           transactions/transaction_coordinator.h transactions/transaction_types.h
           transactions/transactional_ids.h transactions/check_queue.h
@@ -40,8 +40,10 @@ walrus_room(broker
           partition/partition_reader.cc partition/partition_transactions.cc
           partition/partition_trim.cc partition/placed_batches.cc proposer.cc text/put_queue.cc
           partition/reader.cc text/records.cc text/shared_cursor.cc partition/time_index.cc
-          partition/time_search.cc timed_env.cc topics/topic_config_table.cc topics/topic_names.cc
-          topics/topic_uuids.cc topics/data_directories.cc topics/topics.cc
+          partition/time_search.cc timed_env.cc topics/topic_config_table.cc topics/topic_admin.cc
+          topics/topic_uuids.cc topics/data_directories.cc topics/topic_finisher.cc
+          topics/legacy_topics.cc topics/topic_checks.cc topics/topic_conversion.cc
+          topics/topic_defaults.cc topics/topic_requests.cc topics/topic_updater.cc
           transactions/transaction.cc
           transactions/forced_abort.cc transactions/pending_offsets.cc
           transactions/transactional_ids.cc transactions/open_transaction_index.cc
@@ -87,7 +89,8 @@ walrus_room(broker
           partition/read_leases_test.cc topics/reassignments_test.cc topics/placement_test.cc
           groups/large_groups_test.cc groups/offset_expiry_test.cc
           groups/migration/protocol_change_test.cc transactions/epoch_bump_test.cc
-          topics/topics_test.cc shards/shards_test.cc
+          topics/topics_test.cc topics/topic_admin_test.cc topics/topic_updater_test.cc
+          shards/shards_test.cc
           remote/object_format_test.cc remote/tiering_test.cc remote/restore_test.cc
           share/share_test.cc groups/group_operations_test.cc cluster_notebook_test.cc
           compaction/lost_outputs_test.cc

@@ -123,6 +123,10 @@ public:
     virtual Assignment assignment() const = 0;
     // Deletes the records before `offset`, which must not exceed the high watermark.
     virtual void delete_records(Offset offset, StatusCallback done) = 0;
+    // Does the same for retention, which has chosen `offset` at this PartitionInfo::config_version.
+    // kBusy: the config has changed since then, or is changing.
+    virtual void expire_records(Offset offset, std::uint64_t config_version,
+                                StatusCallback done) = 0;
     // Returns a reference that keeps the view valid in later iterations of the loop.
     virtual std::shared_ptr<PartitionView> kept() = 0;
 

@@ -11,6 +11,7 @@
 #include "walrus/broker/shards/cluster_loop_broker.h"
 #include "walrus/broker/shards/shard_client.h"
 #include "walrus/broker/share/share_groups.h"
+#include "walrus/broker/topics/topic_admin.h"
 #include "walrus/broker/topics/topic_names.h"
 #include "walrus/cluster/metadata/racks.h"
 #include "walrus/records/batch_check.h"
@@ -82,6 +83,7 @@ ClusterBroker::ClusterBroker(ClusterBrokerOptions options, net::Loop& loop, Clus
       trims_(core_),
       records_(core_, offsets_, [this](cluster::TopicId id) { return find_partition(id); }) {
     core_.trims = &trims_;
+    topic_admin_ = std::make_unique<TopicAdmin>(core_, [this] { return topics_.size(); });
     share_groups_ = std::make_unique<ShareGroups>(
         core_, *this, [this](cluster::TopicId id) { return find_partition(id); });
     if (core_.options.remote == nullptr) return;
@@ -99,7 +101,6 @@ void ClusterBroker::start(member::ClusterMember& member) {
     for (std::uint32_t number = 1; number <= member.shard_count(); ++number)
         shards_.push_back(std::make_unique<ShardClient>(core_, member.shard_link(number)));
     for (const auto& shard : shards_) core_.shards.push_back(shard.get());
-    spread_ = core_.self();  // Not all nodes begin with the same.
     member.set_call_handler(
         [this](cluster::NodeId, std::string_view request, std::function<void(std::string)> answer) {
             records_.on_call(request, std::move(answer));
@@ -108,6 +109,7 @@ void ClusterBroker::start(member::ClusterMember& member) {
     state_replaced();
     controller_changed();
     time_down_brokers();
+    topic_admin_->start();
     share_groups_->metadata_applied();
     if (remote_storage_ != nullptr) remote_storage_->start();
 }
@@ -121,6 +123,7 @@ void ClusterBroker::close() {
     share_groups_->sessions().close();
     transactions_.reset();
     proposer_.close();
+    topic_admin_->close();
     records_.close();
     offsets_.close();
     trims_.close();
@@ -154,6 +157,9 @@ void ClusterBroker::topic_changed(cluster::TopicId id) {
     } else if (topic != nullptr) {
         add_partition(*topic);
     }
+    const bool is_first = topic != nullptr && topic->name.find('/') == std::string::npos;
+    if (is_first) publish_partitions(topic->name);
+    if (is_first || topic == nullptr) topic_admin_->update(id);
     if (topic != nullptr) reassignments_.update(*topic);
     records_.topic_changed(id);
     share_groups_->sessions().topic_changed(id);
@@ -170,6 +176,19 @@ void ClusterBroker::add_partition(const cluster::Topic& topic) {
         std::make_shared<OffsetsFeed>(core_, offsets_, partition)->wait();
     partitions_.emplace(topic.id, std::move(partition));
     directory_.add(where, core_.cluster_member->shard_of(topic.id), uuids());
+    publish_partitions(place->topic);
+}
+
+// The partitions of a snapshot arrive in slices, so some visible ones may still be missing.
+void ClusterBroker::publish_partitions(std::string_view name) {
+    Partitions& partitions = topics_.find(name)->second;
+    const cluster::Topic* const first =
+        partitions.present == 0 ? nullptr : core_.topic(partitions.by_index.front()->place().topic);
+    if (first == nullptr) return;
+    const std::size_t count = visible_partitions(core_.state().data(), *first, partitions.present);
+    if (count > partitions.present || count == partitions.count) return;
+    partitions.count = count;
+    directory_.publish(name, count);
 }
 
 void ClusterBroker::remove_partition(cluster::TopicId id) {
@@ -201,6 +220,7 @@ void ClusterBroker::readable(const cluster::SegmentKey& key) {
 void ClusterBroker::metadata_applied() {
     if (core_.options.metadata_applied) core_.options.metadata_applied();
     share_groups_->metadata_applied();
+    topic_admin_->metadata_applied();
 }
 
 void ClusterBroker::controller_changed() {
@@ -216,14 +236,45 @@ void ClusterBroker::failed(const Error& error) {
     if (core_.options.failed) core_.options.failed(error);
 }
 
+// --- changing ---
+
+Result<TopicSpec> ClusterBroker::resolve_new_topic(const TopicSpec& spec) const {
+    return topic_admin_->resolve(spec);
+}
+
+void ClusterBroker::create_topic(TopicSpec spec, bool validate_only, StatusCallback done) {
+    topic_admin_->create(std::move(spec), validate_only, std::move(done));
+}
+
+void ClusterBroker::change_topic(std::string_view topic, TopicChange asked, StatusCallback done) {
+    topic_admin_->change(topic, std::move(asked), std::move(done));
+}
+
+void ClusterBroker::delete_topic(std::string_view topic, StatusCallback done) {
+    topic_admin_->remove(topic, std::move(done));
+}
+
+void ClusterBroker::new_producer_id(std::function<void(Result<std::int64_t>)> done) {
+    proposer_.propose(
+        []() -> Result<cluster::CommandBody> {
+            return cluster::CommandBody(cluster::InitProducer{});
+        },
+        [done = std::move(done)](const Result<cluster::CommandResult>& result) {
+            if (!result) return done(result.error());
+            if (!result->applied()) return done(command_error("producer", result->outcome));
+            done(static_cast<std::int64_t>(result->producer));
+        });
+}
+
 // --- looking ---
 
 void ClusterBroker::Partitions::put(std::size_t index, ClusterPartitionView* partition) {
     if (by_index.size() <= index) by_index.resize(index + 1);
     by_index[index] = partition;
-    if (partition == nullptr) count = std::min(count, index);
+    if (partition == nullptr) present = std::min(present, index);
+    count = std::min(count, present);
     while (!by_index.empty() && by_index.back() == nullptr) by_index.pop_back();
-    while (count < by_index.size() && by_index[count] != nullptr) ++count;
+    while (present < by_index.size() && by_index[present] != nullptr) ++present;
 }
 
 // librdkafka that is told of a new leader and of the old one's disappearance in one answer forgets

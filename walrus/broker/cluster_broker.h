@@ -34,11 +34,11 @@
 #include "walrus/broker/topics/reassignments.h"
 #include "walrus/broker/topics/topic_uuids.h"
 #include "walrus/broker/transactions/transaction_coordinator.h"
-#include "walrus/cluster/metadata/placement.h"
 
 namespace walrus::broker {
 
 class ShardBroker;
+class TopicAdmin;
 
 // Returns the topic defaults and limits of `options`.  kInvalidArgument: a default is invalid.
 Result<ClusterConfigs> configs_of(const ClusterBrokerOptions& options);
@@ -116,7 +116,8 @@ private:
 
     struct Partitions {
         std::vector<ClusterPartitionView*> by_index;  // Null: there is none.
-        std::size_t count = 0;                        // As clients see them: up to the first gap.
+        std::size_t present = 0;  // The number of partitions before the first gap.
+        std::size_t count = 0;    // The number that clients see.
 
         void put(std::size_t index, ClusterPartitionView* partition);
     };
@@ -132,19 +133,8 @@ private:
     ClusterPartitionView* find_partition(cluster::TopicId id) const;
     void add_partition(const cluster::Topic& topic);
     void remove_partition(cluster::TopicId id);
-
-    // --- changes of topics (topics.cc) ---
-    struct Change;
-    Result<cluster::TopicConfig> check_new(const TopicSpec& spec) const;
-    std::uint32_t node_count() const;
-    Result<cluster::NextSegment> place(const Change& change, const cluster::TopicConfig& config);
-    Status check_change(const Partitions& partitions, const std::string& name,
-                        const TopicChange& asked) const;
-    void configure(const std::shared_ptr<Change>& change, const std::vector<ConfigEntry>& configs);
-    void make_partitions(const std::shared_ptr<Change>& change);
-    void make_partition(const std::shared_ptr<Change>& change, std::int32_t index);
-    void drop_partition(const std::shared_ptr<Change>& change, cluster::TopicId id);
-    void adopt_partition(const std::shared_ptr<Change>& change, cluster::TopicId id);
+    // Updates the number of partitions that clients see of the topic.
+    void publish_partitions(std::string_view name);
 
     Core core_;
     Proposer proposer_;
@@ -163,9 +153,7 @@ private:
     std::unique_ptr<ShareGroups> share_groups_;
     // Nodes that are down, and when that was seen first.
     std::map<cluster::NodeId, std::uint64_t> down_since_ms_;
-    std::uint64_t spread_ = 0;  // Says who is the first to lead the next partition that is made.
-    // What the nodes hold, counted now and then, and what was placed here since.
-    cluster::KnownLoads loads_;
+    std::unique_ptr<TopicAdmin> topic_admin_;
 };
 
 }  // namespace walrus::broker

@@ -1,13 +1,11 @@
 #include "walrus/broker/proposer.h"
 
-#include <algorithm>
 #include <utility>
 
 namespace walrus::broker {
 namespace {
 
 constexpr std::uint64_t kProposeRetryMs = 50;
-constexpr std::size_t kEnqueuedInFlight = 256;
 
 bool may_be_mended(const Result<cluster::CommandResult>& result) {
     using cluster::Outcome;
@@ -42,34 +40,6 @@ void Proposer::propose_at_most_once(Make make, Done done) {
     attempt(last_);
 }
 
-void Proposer::enqueue(Make make, Done done) {
-    if (core_.member == nullptr) return done(broker_closed());
-    jobs_.emplace(++last_, Job{.make = std::move(make),
-                               .done = std::move(done),
-                               .deadline_ms = core_.loop.now_ms() + core_.options.patience_ms,
-                               .was_enqueued = true});
-    queue_.push_back(last_);
-    start_enqueued();
-}
-
-void Proposer::start_enqueued() {
-    // A job that fails immediately would otherwise start the next one recursively.
-    if (std::exchange(is_starting_, true)) return;
-    while (in_flight_ < kEnqueuedInFlight && !queue_.empty()) {
-        const std::uint64_t number = queue_.front();
-        queue_.pop_front();
-        ++in_flight_;
-        Job& job = jobs_.at(number);
-        job.deadline_ms = std::max(job.deadline_ms, progress_ms_ + core_.options.patience_ms);
-        if (core_.loop.now_ms() < job.deadline_ms) {
-            attempt(number);
-        } else {
-            end(number, Error{Errc::kTimeout, "the metadata log made no progress in time"});
-        }
-    }
-    is_starting_ = false;
-}
-
 void Proposer::attempt(std::uint64_t number) {
     const auto job = jobs_.find(number);
     if (job == jobs_.end() || core_.member == nullptr) return;
@@ -93,16 +63,10 @@ void Proposer::on_result(std::uint64_t number, Result<cluster::CommandResult> re
 
 void Proposer::end(std::uint64_t number, Result<cluster::CommandResult> result) {
     const Job job = std::move(jobs_.extract(number).mapped());
-    if (job.was_enqueued) {
-        --in_flight_;
-        if (result) progress_ms_ = core_.loop.now_ms();
-    }
     job.done(std::move(result));
-    start_enqueued();
 }
 
 void Proposer::close() {
-    queue_.clear();
     for (auto& [number, job] : std::exchange(jobs_, {})) {
         core_.loop.cancel(job.timer);
         job.done(broker_closed());

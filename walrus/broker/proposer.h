@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <map>
 
@@ -26,9 +25,6 @@ public:
     void propose(Make make, Done done);
     // Does the same, but gives up after an unknown outcome, so at most one command is applied.
     void propose_at_most_once(Make make, Done done);
-    // Does the same for one of many commands, of which a few hundred are in flight at a time.  The
-    // patience lasts as long as the commands before this one are being applied.
-    void enqueue(Make make, Done done);
     // Answers all that waits.
     void close();
 
@@ -38,11 +34,9 @@ private:
         Done done;
         std::uint64_t deadline_ms = 0;
         net::TimerId timer = 0;
-        bool was_enqueued = false;
         bool repeats_after_timeout = true;
     };
 
-    void start_enqueued();
     void attempt(std::uint64_t number);
     void on_result(std::uint64_t number, Result<cluster::CommandResult> result);
     void end(std::uint64_t number, Result<cluster::CommandResult> result);
@@ -50,10 +44,6 @@ private:
     Core& core_;
     std::map<std::uint64_t, Job> jobs_;
     std::uint64_t last_ = 0;
-    std::deque<std::uint64_t> queue_;  // Jobs that have not started.
-    std::size_t in_flight_ = 0;        // Jobs from the queue that have started.
-    std::uint64_t progress_ms_ = 0;    // When such a job last got an outcome from the log.
-    bool is_starting_ = false;
 };
 
 }  // namespace walrus::broker

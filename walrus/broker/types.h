@@ -65,6 +65,8 @@ struct TopicChange {
     std::uint32_t partitions = 0;           // So many from now on, more than there are; 0: as now.
     bool validate_only = false;
     std::vector<std::vector<BrokerId>> assignments = {};  // Of the new partitions, or none.
+    // If `configs` depend on the topic's current values, this computes them again for each attempt.
+    std::function<std::vector<ConfigEntry>()> derive_configs = {};
 };
 
 // A stretch of a partition that had one leader.
@@ -104,6 +106,7 @@ struct PartitionInfo {
     std::int32_t local_start_epoch = -1;
     // The end of what is uploaded, for a topic with remote storage.  Only the main loop knows it.
     std::optional<Offset> tiered_end = {};
+    std::uint64_t config_version = 0;  // It changes with the partition's config.
 };
 
 // Where this broker stores a partition.  Data directories are named by their index in log.dirs.

@@ -42,6 +42,8 @@ public:
             set_note(broker::kClusterIdNote, fmt::format("{:016x}", survivors_.front().cluster));
         remove_lost_brokers();
         abort_transactions();
+        // Partitions that do not exist yet must not be assigned to lost brokers.
+        for (auto& [name, record] : data_.topic_records) record.growth.assignments.clear();
         for (const auto& [id, partition] : data_.topics)
             if (partition.compacted.companion != 0)
                 compacted_from_[partition.compacted.companion] = &partition;

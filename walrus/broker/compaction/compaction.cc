@@ -40,6 +40,7 @@ Compaction::Compaction(Core& core, const cluster::Topic& topic, const Compaction
                        StatusCallback done)
     : core_(core),
       topic_(topic.id),
+      config_version_(cluster::cleanup_condition(core.state(), topic)),
       stores_leader_epochs_(core.state().cluster_version() >= cluster::kClusterVersion5),
       before_(topic.compacted),
       ledger_(core.member->producers(topic.id)->transactions()),
@@ -157,7 +158,7 @@ void Compaction::publish() {
     cluster::Compacted next{companion_, plan.start, plan.end,
                             tombstones_after(before_.tombstones, plan, sieve_.has_new_tombstones(),
                                              core_.loop.wall_ms())};
-    propose(cluster::SetCompacted{topic_, before_.companion, std::move(next)},
+    propose(cluster::SetCompacted{topic_, before_.companion, std::move(next), config_version_},
             [this](cluster::TopicId) { end({}); });
 }
 

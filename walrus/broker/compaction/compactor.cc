@@ -110,7 +110,7 @@ bool Compactor::begin(const cluster::Topic& topic) {
     if (is_compacted)
         plan = plan_due_compaction(topic, producers->transactions().stable_end(topic.last().base));
     if (!plan) plan = plan_size_retention(core_.state(), topic);
-    if (!plan) return false;
+    if (!plan || !core_.member->lock_notes().may_clean_up(topic)) return false;
 
     running_ = std::make_shared<Compaction>(
         core_, topic, *plan, [this, name = topic.name](const Status& status) {

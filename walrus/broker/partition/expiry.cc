@@ -67,7 +67,7 @@ void Expiry::look_at_topic() {
         PartitionView* const partition = broker_.find(name, info.index);
         if (partition != nullptr && partition->is_led_here() &&
             info.log_start_offset < info.high_watermark)
-            partitions_.push_back({partition->kept(), info.log_start_offset});
+            partitions_.push_back({partition->kept(), info.log_start_offset, info.config_version});
     }
     look_at_partition();
 }
@@ -79,7 +79,8 @@ void Expiry::look_at_partition() {
     OffsetCallback on_end = [self = std::weak_ptr(self_), checked](const Result<Offset>& end) {
         const auto alive = self.lock();
         if (alive == nullptr) return;
-        if (end && *end > checked.log_start) (*alive)->cuts_.push_back({checked.partition, *end});
+        if (end && *end > checked.log_start)
+            (*alive)->cuts_.push_back({checked.partition, *end, checked.config_version});
         (*alive)->later(&Expiry::look_at_partition);
     };
     checked.partition->call(&Partition::find_expired, std::move(on_end), times_);
@@ -87,12 +88,11 @@ void Expiry::look_at_partition() {
 
 void Expiry::cut_all() {
     for (const Cut& cut : std::exchange(cuts_, {}))
-        cut.partition->delete_records(cut.log_start, [](const Status& status) {
+        cut.partition->expire_records(cut.log_start, cut.config_version, [](const Status& status) {
             if (status) return;
-            // The leader or cleanup.policy has changed, or the topic was deleted.
+            // The leader or the config has changed, or the topic was deleted.
             const Errc code = status.error().code;
-            if (code == Errc::kNotLeader || code == Errc::kUnsupported || code == Errc::kNotFound)
-                return;
+            if (code == Errc::kNotLeader || code == Errc::kBusy || code == Errc::kNotFound) return;
             log(LogLevel::kWarn,
                 fmt::format(
                     "cannot delete expired records, retrying at the next retention check: {}",

@@ -34,6 +34,7 @@ private:
     struct Cut {
         std::shared_ptr<PartitionView> partition = {};
         Offset log_start;
+        std::uint64_t config_version = 0;
     };
 
     void wait();

@@ -8,9 +8,9 @@
 
 namespace walrus::broker {
 
-void TrimQueue::add(cluster::TopicId topic, Offset log_start, StatusCallback done) {
+void TrimQueue::add(const cluster::TopicTrim& trim, StatusCallback done) {
     if (core_.member == nullptr) return done(broker_closed());
-    waiting_.push_back({{topic, log_start}, std::move(done)});
+    waiting_.push_back({trim, std::move(done)});
     flush();
 }
 

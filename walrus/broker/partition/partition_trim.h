@@ -16,7 +16,7 @@ public:
 
     // Records of the topic below `log_start`, which is readable, are gone when this is answered.
     // kTimeout: perhaps.
-    void add(cluster::TopicId topic, Offset log_start, StatusCallback done);
+    void add(const cluster::TopicTrim& trim, StatusCallback done);
     // Answers all that waits.
     void close();
 

@@ -85,6 +85,7 @@ PartitionInfo ClusterPartitionView::info() const {
     if (!segments_) segments_ = summarize_segments(*found, core_.self());
     describe_replicas(core_, *found, *segments_, info);
     info.log_start_offset = found->log_start_offset();
+    info.config_version = found->version;
     info.compacted_end = found->compacted.end;
     info.local_start_offset =
         found->is_remote(info.log_start_offset) ? found->first().base : info.log_start_offset;
@@ -118,6 +119,19 @@ PartitionInfo ClusterPartitionView::describe() const {
 }
 
 void ClusterPartitionView::delete_records(Offset offset, StatusCallback done) {
+    trim(offset, 0, std::move(done));
+}
+
+void ClusterPartitionView::expire_records(Offset offset, std::uint64_t config_version,
+                                          StatusCallback done) {
+    const cluster::Topic* const found = topic();
+    if (found == nullptr) return done(no_topic(place_.name));
+    if (found->version != config_version || !cluster::may_clean_up(core_.state().data(), *found))
+        return done(Error{Errc::kBusy, "the topic's config is changing"});
+    trim(offset, cluster::cleanup_condition(core_.state(), *found), std::move(done));
+}
+
+void ClusterPartitionView::trim(Offset offset, cluster::Index config_version, StatusCallback done) {
     if (Status status = core_.leadership(topic(), place_.name); !status)
         return done(std::move(status));
     if (core_.configs.is_compacted(topic()->config) &&
@@ -133,7 +147,7 @@ void ClusterPartitionView::delete_records(Offset offset, StatusCallback done) {
                                       "the high watermark is {}",
                                       place_.name, place_.index, offset.value, end.value)});
     if (offset <= topic()->log_start_offset()) return done({});
-    core_.trims->add(place_.topic, offset, std::move(done));
+    core_.trims->add({place_.topic, offset, config_version}, std::move(done));
 }
 
 // --- calls to the shard ---

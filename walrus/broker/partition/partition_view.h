@@ -22,6 +22,7 @@ public:
     bool is_led_here() const override { return is_led_here_; }
     Assignment assignment() const override;
     void delete_records(Offset offset, StatusCallback done) override;
+    void expire_records(Offset offset, std::uint64_t config_version, StatusCallback done) override;
     std::shared_ptr<PartitionView> kept() override { return shared_from_this(); }
 
     const PartitionPlace& place() const { return place_; }
@@ -39,6 +40,8 @@ public:
 
 private:
     void run_on_shard(ShardWork work, std::function<void()> done) override;
+    // Deletes the records before `offset`, under the condition of cluster::TopicTrim.
+    void trim(Offset offset, cluster::Index config_version, StatusCallback done);
     // Returns null if the partition was deleted or the broker is closed.
     const cluster::Topic* topic() const { return core_.topic(place_.topic); }
 

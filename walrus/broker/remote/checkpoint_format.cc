@@ -51,7 +51,7 @@ Result<Manifest> decode_manifest(std::string_view bytes) {
 }
 
 bool belongs_in_checkpoint(std::string_view note) {
-    constexpr std::array<std::string_view, 11> kLeftOut = {"transaction",
+    constexpr std::array<std::string_view, 12> kLeftOut = {"transaction",
                                                            "producer/",
                                                            "group",
                                                            "listeners/",
@@ -61,7 +61,8 @@ bool belongs_in_checkpoint(std::string_view note) {
                                                            kBucketClaimNote,
                                                            "cluster/lowered-",
                                                            "cluster/decommission/",
-                                                           "cluster/group-operation"};
+                                                           "cluster/group-operation",
+                                                           "cluster/topic-defaults"};
     // The states of share groups are written with their partitions.
     if (note.starts_with("share-")) return note.starts_with(cluster::kShareGroupNotes);
     return std::ranges::none_of(kLeftOut,

@@ -6,6 +6,7 @@
 
 #include "walrus/broker/mutants.h"
 #include "walrus/cluster/metadata/share_state.h"
+#include "walrus/cluster/metadata/topics/partition_config.h"
 
 namespace walrus::broker {
 namespace {
@@ -20,6 +21,19 @@ constexpr std::uint64_t kCutTimeoutMs = 5'000;
 
 std::size_t cut_cost(const cluster::Topic& topic) {
     return 1 + topic.cursors.size() / 10;
+}
+
+// Returns nothing for compaction output, and for a partition that is being created or deleted.
+std::optional<cluster::TopicConfig> config_to_restore(const cluster::ClusterState& state,
+                                                      const cluster::Topic& partition) {
+    if (partition.is_companion()) return std::nullopt;
+    const auto [record, index] = cluster::record_of(state.data(), partition);
+    if (record == nullptr) return partition.config;
+    if (record->is_deleting || (index >= record->partition_count && index < record->prepared_count))
+        return std::nullopt;
+    if (!record->is_outdated(index)) return partition.config;
+    return cluster::followed_config(state.topic(record->id)->config, partition.config,
+                                    record->replication_change);
 }
 
 }  // namespace
@@ -67,10 +81,11 @@ void ClusterCut::copy_offsets(cluster::TopicId next) {
     for (std::size_t cost = 0; cost < kCutStepCost && at != topics.end(); ++at) {
         const cluster::Topic& topic = at->second;
         cost += cut_cost(topic);
-        if (topic.is_companion()) continue;
+        const std::optional<cluster::TopicConfig> config = config_to_restore(core_.state(), topic);
+        if (!config) continue;
         entries_[topic.id].partition = {.id = topic.id,
                                         .name = topic.name,
-                                        .config = core_.configs.with_cleanup_defaults(topic.config),
+                                        .config = core_.configs.with_cleanup_defaults(*config),
                                         .cursors = {topic.cursors.begin(), topic.cursors.end()}};
         entries_[topic.id].log_start = topic.log_start_offset();
         for (const std::string_view group : share_groups_of(core_.state().data(), topic.id)) {

@@ -120,13 +120,16 @@ void Uploader::visit(const cluster::Topic& topic) {
     const std::optional<LedPartition> partition = view_of(topic.id);
     if (!partition) return;
     // The next pass repeats a command that fails.
-    if (const Offset start = size_retention_start(*partition); start > topic.log_start_offset())
-        core_.trims->add(topic.id, start, [](const Status&) {});
+    if (const Offset start = size_retention_start(*partition);
+        start > topic.log_start_offset() && cluster::may_clean_up(core_.state().data(), topic))
+        core_.trims->add({topic.id, start, cluster::cleanup_condition(core_.state(), topic)},
+                         [](const Status&) {});
     const TieringRules rules = tiering_rules(core_.configs, topic.config);
     if (!rules.is_tiered) return;
     pass_lag_bytes_ += upload_lag_bytes(*partition);
     if (const auto first_kept = plan_offload(*partition, rules, core_.loop.wall_ms()))
-        unchecked_offloads_[topic.id] = *first_kept;
+        unchecked_offloads_[topic.id] = {topic.id, *first_kept,
+                                         cluster::cleanup_condition(core_.state(), topic)};
     consider(topic.id);
 }
 
@@ -164,7 +167,7 @@ void Uploader::resume() {
     for (std::size_t i = 0; i < kOffloadsPerStep && !offloads_.empty(); ++i) {
         const auto due = offloads_.extract(offloads_.begin());
         const bool continues = i + 1 == kOffloadsPerStep;
-        core_.member->propose(cluster::OffloadSegments{due.key(), due.mapped()},
+        core_.member->propose(due.mapped(),
                               [this, continues, alive = std::weak_ptr(core_.alive)](const auto&) {
                                   if (continues && !alive.expired()) resume();
                               });

@@ -71,8 +71,8 @@ private:
     std::set<cluster::TopicId> uploading_;
     // A restored cluster deletes what this one uploads after the restore.  So an offload waits for
     // a check of the ownership that starts after its upload.
-    std::map<cluster::TopicId, cluster::SegmentNumber> unchecked_offloads_;
-    std::map<cluster::TopicId, cluster::SegmentNumber> offloads_;
+    std::map<cluster::TopicId, cluster::OffloadSegments> unchecked_offloads_;
+    std::map<cluster::TopicId, cluster::OffloadSegments> offloads_;
     std::shared_ptr<ObjectFiller> filler_;  // Only one object is filled at a time.
     std::uint32_t running_uploads_ = 0;
 

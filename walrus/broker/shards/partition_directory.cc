@@ -25,9 +25,18 @@ void PartitionDirectory::remove(const PartitionPlace& place) {
     Entries& entries = found->second.entries;
     const auto index = static_cast<std::size_t>(place.index);
     if (index < entries.size() && entries[index].id == place.topic) entries[index] = {};
+    found->second.visible = std::min(found->second.visible, index);
     while (!entries.empty() && entries.back().id == 0) entries.pop_back();
     found->second.published = nullptr;
     if (entries.empty()) topics_.erase(found);
+}
+
+void PartitionDirectory::publish(std::string_view topic, std::size_t count) {
+    const std::scoped_lock lock(mutex_);
+    Topic& changed = topics_.find(topic)->second;
+    changed.visible = count;
+    changed.published = nullptr;
+    ++version_;
 }
 
 std::shared_ptr<const PartitionDirectory::Entries> PartitionDirectory::partitions_of(
@@ -35,10 +44,10 @@ std::shared_ptr<const PartitionDirectory::Entries> PartitionDirectory::partition
     const std::scoped_lock lock(mutex_);
     const auto found = topics_.find(topic);
     if (found == topics_.end()) return nullptr;
-    auto& [entries, published] = found->second;
+    auto& [entries, visible, published] = found->second;
     if (published == nullptr)
         published = std::make_shared<const Entries>(
-            entries.begin(), std::ranges::find(entries, cluster::TopicId{0}, &Entry::id));
+            entries.begin(), entries.begin() + static_cast<std::ptrdiff_t>(visible));
     return published;
 }
 

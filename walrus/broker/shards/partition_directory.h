@@ -29,15 +29,19 @@ public:
 
     void add(const PartitionPlace& place, std::uint32_t shard, TopicUuids uuids);
     void remove(const PartitionPlace& place);
+    // Lets clients see the first `count` partitions of the topic, all of which must have been
+    // added.
+    void publish(std::string_view topic, std::size_t count);
 
     std::uint64_t version() const { return version_; }
-    // Returns the topic's partitions up to the first missing one, or null for an unknown topic.
+    // Returns the topic's visible partitions, or null for an unknown topic.
     std::shared_ptr<const Entries> partitions_of(std::string_view topic);
     std::optional<std::string> name_of(const TopicUuid& uuid);
 
 private:
     struct Topic {
         Entries entries = {};
+        std::size_t visible = 0;
         std::shared_ptr<const Entries> published = {};  // It is null after a change.
     };
 

@@ -110,6 +110,10 @@ public:
         start_ = std::max(start_, offset);
         done({});
     }
+    void expire_records(Offset offset, std::uint64_t /*config_version*/,
+                        StatusCallback done) override {
+        delete_records(offset, std::move(done));
+    }
 
     // Appends a batch without verifying its checksum or its records.
     void add_unchecked(std::string batch) {

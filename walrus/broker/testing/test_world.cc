@@ -41,6 +41,7 @@ void World::enter(cluster::NodeId id) {
     node.random = std::make_unique<SeededRandom>(seed_ * 1000 + id);
     node.options.directory = "member";
     node.options.id = id;
+    node.options.max_cluster_version = max_cluster_version;
     node.options.hold_cluster_version = holds_cluster_version;
     node.options.producer_id_expiration_ms = broker_options.producer_id_expiration_ms;
     node.options.peer_address = address_of(id);
@@ -83,6 +84,7 @@ void World::start(cluster::NodeId id) {
     Node& node = nodes_.at(id);
     node.transport = network_.attach(id, node.options.peer_address);
     node.options.shards = shards;
+    node.options.max_cluster_version = max_cluster_version;
     ClusterBrokerOptions options = broker_options;
     if (options.remote != nullptr) {
         RemoteOptions remote = options.remote->options();

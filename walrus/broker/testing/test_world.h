@@ -37,6 +37,7 @@ public:
     ClusterBrokerOptions broker_options = {};
     std::optional<RestoreRequest> restore = {};  // Any owner but 0 stands for the new cluster.
     bool holds_cluster_version = false;
+    cluster::ClusterVersion max_cluster_version = cluster::kMaxClusterVersion;  // Of each start().
     // It applies from the next start().  The environment variable WALRUS_SHARDS sets the default.
     member::ShardOptions shards = default_shards();
 

@@ -6,10 +6,10 @@
 #include <optional>
 
 #include "walrus/broker/topics/topic_config_table.h"
-#include "walrus/cluster/member/min_in_sync_restorer.h"
 #include "walrus/cluster/metadata/leader_rotation.h"
 #include "walrus/cluster/metadata/reassignment.h"
 #include "walrus/cluster/metadata/remote_log.h"
+#include "walrus/cluster/metadata/topics/partition_config.h"
 #include "walrus/cluster/segments/rollover.h"
 
 namespace walrus::broker {
@@ -101,9 +101,7 @@ bool has_entry(const std::vector<ConfigEntry>& entries, std::string_view name) {
 // Every partition stores all settings of its topic, so their size is limited.  The lists that
 // kafka-reassign-partitions sets for hundreds of partitions do not fit, and become "all replicas".
 void widen_long_throttle_lists(cluster::TopicConfig& config) {
-    std::size_t size_bytes = 0;
-    for (const auto& [name, value] : config.settings) size_bytes += name.size() + value.size();
-    if (size_bytes <= cluster::kMaxSettingsBytes) return;
+    if (cluster::settings_bytes(config) <= cluster::kMaxSettingsBytes) return;
     for (auto& [name, value] : config.settings)
         if (name.ends_with(".replication.throttled.replicas") && !value.empty()) value = "*";
 }
@@ -112,6 +110,57 @@ void widen_long_throttle_lists(cluster::TopicConfig& config) {
 
 void enable_default_timestamp_limit(cluster::TopicConfig& config) {
     config.settings[std::string(kTimestampLimitMark)] = "1";
+}
+
+bool is_inherited(std::string_view name) {
+    return name != kDurability && !name.starts_with("flush.") && name != kReplicationConfig &&
+           name != cluster::kRemoteStorageConfig && name != cluster::kLeaderRotationConfig;
+}
+
+std::vector<ConfigEntry> parse_defaults(std::string_view defaults) {
+    std::vector<ConfigEntry> entries;
+    for (const ConfigRule& rule : config_rules())
+        if (const auto value = cluster::default_in(defaults, rule.name))
+            entries.push_back({std::string(rule.name), std::string(*value)});
+    return entries;
+}
+
+// Every partition stores the result, so it leaves out the values that change nothing.
+std::string ClusterConfigs::inherited_defaults() const {
+    std::string text = ";";
+    for (const ConfigRule& rule : config_rules()) {
+        const auto value = is_inherited(rule.name) ? default_of({}, rule.name) : std::nullopt;
+        const bool is_derived = rule.name == kMinInSync || rule.name == kAckQuorum ||
+                                rule.name.starts_with("message.timestamp.");
+        if (value && (is_derived || *value != rule.standard))
+            text += fmt::format("{}={};", rule.name, *value);
+    }
+    return text;
+}
+
+ClusterConfigs ClusterConfigs::with_defaults(std::string_view inherited) const {
+    ClusterConfigs other = *this;
+    std::erase_if(other.changed_,
+                  [](const ConfigEntry& entry) { return is_inherited(entry.name); });
+    for (ConfigEntry& entry : parse_defaults(inherited)) other.changed_.push_back(std::move(entry));
+    return other;
+}
+
+Result<cluster::TopicConfig> ClusterConfigs::inheriting(cluster::TopicConfig config,
+                                                        const std::string& inherited) const {
+    const auto changes = [&](std::string_view name) {
+        return !config.settings.contains(std::string(name)) &&
+               default_of(config, name) != cluster::default_in(inherited, name);
+    };
+    const bool changes_quorums = changes(kMinInSync) || changes(kAckQuorum);
+    config.settings[cluster::kDefaultsSetting] = inherited;
+    if (changes_quorums) cluster::derive_quorums(config);
+    // The values of these configs are also stored in fields.
+    std::vector<ConfigEntry> resets;
+    for (const char* name : {"max.message.bytes", "message.timestamp.type", "segment.bytes",
+                             "segment.ms", "walrus.reclaim.read", "walrus.segment.records"})
+        if (!config.settings.contains(name)) resets.push_back({name, "", true});
+    return changed(config, resets);
 }
 
 Result<ClusterConfigs> ClusterConfigs::make(const Limits& limits,
@@ -193,8 +242,8 @@ bool ClusterConfigs::allows_deletion(const cluster::TopicConfig& config) const {
 
 cluster::TopicConfig ClusterConfigs::with_cleanup_defaults(cluster::TopicConfig config) const {
     for (const char* name : {"cleanup.policy", "delete.retention.ms", "min.compaction.lag.ms"}) {
-        const std::string* const value = broker_default(name);
-        const bool is_added = value != nullptr && config.settings.emplace(name, *value).second;
+        const std::optional<std::string_view> value = default_of(config, name);
+        const bool is_added = value && config.settings.emplace(name, *value).second;
         if (is_added && cluster::fault_of(config) != nullptr) config.settings.erase(name);
     }
     return config;
@@ -207,18 +256,24 @@ TimestampLimits ClusterConfigs::timestamp_limits(const cluster::TopicConfig& con
     return {.before_ms = value(kTimestampBeforeConfig), .after_ms = value(kTimestampAfterConfig)};
 }
 
-const std::string* ClusterConfigs::broker_default(std::string_view name) const {
+std::optional<std::string_view> ClusterConfigs::default_of(const cluster::TopicConfig& config,
+                                                           std::string_view name) const {
+    const auto inherited = config.settings.find(cluster::kDefaultsSetting);
+    if (inherited != config.settings.end() && is_inherited(name))
+        return cluster::default_in(inherited->second, name);
     const auto found =
         std::ranges::find(changed_.rbegin(), changed_.rend(), name, &ConfigEntry::name);
-    return found == changed_.rend() ? nullptr : &found->value;
+    if (found == changed_.rend()) return std::nullopt;
+    return found->value;
 }
 
 std::string ClusterConfigs::default_timestamp_limit(const cluster::TopicConfig& config,
                                                     std::string_view name) const {
     const auto difference = config.settings.find(std::string(kTimestampDifferenceConfig));
     if (difference != config.settings.end()) return difference->second;
-    if (const std::string* value = broker_default(name)) return *value;
-    if (const std::string* value = broker_default(kTimestampDifferenceConfig)) return *value;
+    if (const auto value = default_of(config, name)) return std::string(*value);
+    if (const auto value = default_of(config, kTimestampDifferenceConfig))
+        return std::string(*value);
     const bool is_marked = config.settings.contains(std::string(kTimestampLimitMark));
     return std::string(is_marked ? find_config_rule(name)->standard : kNever);
 }
@@ -257,6 +312,15 @@ Result<cluster::TopicConfig> ClusterConfigs::defaults(std::uint32_t replication_
     return with_quorums(draft);
 }
 
+Result<cluster::TopicConfig> ClusterConfigs::defaults_of(const cluster::TopicConfig& config,
+                                                         std::uint32_t replication_factor) const {
+    const auto inherited = config.settings.find(cluster::kDefaultsSetting);
+    if (inherited == config.settings.end()) return defaults(replication_factor);
+    auto standard = with_defaults(inherited->second).defaults(replication_factor);
+    if (standard) standard->settings.insert(*inherited);
+    return standard;
+}
+
 Result<cluster::TopicConfig> ClusterConfigs::of_new_topic(
     std::uint32_t replication_factor, std::uint32_t nodes,
     const std::vector<ConfigEntry>& configs) const {
@@ -283,7 +347,7 @@ Result<cluster::TopicConfig> ClusterConfigs::of_new_topic(
     if (!config) return config;
     Draft draft{.config = *config};
     // The metadata must know this config, so its default applies only to new topics.
-    if (const std::string* value = broker_default(cluster::kRemoteStorageConfig))
+    if (const auto value = default_of(draft.config, cluster::kRemoteStorageConfig))
         draft.config.settings[cluster::kRemoteStorageConfig] = *value;
     if (has_entry(changed_, kAckQuorum)) draft.ack_quorum = config->ack_quorum;
     if (has_entry(changed_, kMinInSync)) draft.min_in_sync = config->min_ack;
@@ -296,7 +360,7 @@ Result<cluster::TopicConfig> ClusterConfigs::of_new_topic(
 }
 
 void ClusterConfigs::set_default_rotation(cluster::TopicConfig& config, bool is_text_topic) const {
-    if (const std::string* value = broker_default(cluster::kLeaderRotationConfig))
+    if (const auto value = default_of(config, cluster::kLeaderRotationConfig))
         config.settings[cluster::kDefaultRotationSetting] = *value;
     else if (!is_text_topic)
         config.settings[cluster::kDefaultRotationSetting] = "replicas";
@@ -317,7 +381,7 @@ ClusterConfigs::Draft ClusterConfigs::with_copies(const cluster::TopicConfig& co
             const std::int64_t value = config_number(set->second).value_or(copies);
             return std::optional(static_cast<std::uint32_t>(std::min<std::int64_t>(value, copies)));
         }
-        return has_entry(changed_, name) ? std::optional(usual) : std::nullopt;
+        return default_of(config, name) ? std::optional(usual) : std::nullopt;
     };
     draft.ack_quorum = said(kAckQuorum, standard.ack_quorum);
     draft.min_in_sync = said(kMinInSync, standard.min_ack);
@@ -333,12 +397,12 @@ Result<cluster::TopicConfig> ClusterConfigs::changed(
         WALRUS_RETURN_IF_ERROR(check(change));
         copies = static_cast<std::uint32_t>(*config_number(change.value));
     }
-    const auto standard = defaults(copies);
+    const auto standard = defaults_of(config, copies);
     if (!standard) return standard.error();
     Draft draft = with_copies(config, *standard);
     // An operator's new value replaces the one from before a recovery.
     if (has_entry(changes, kMinInSync) || copies != config.replication_factor)
-        draft.config.settings.erase(member::kOriginalMinInSyncSetting);
+        draft.config.settings.erase(cluster::kOriginalMinInSyncSetting);
     for (const ConfigEntry& change : entries) {
         ConfigEntry entry = change;
         if (entry.is_default) {
@@ -355,10 +419,14 @@ Result<cluster::TopicConfig> ClusterConfigs::changed(
         if (says_durability && (was_set || !change.is_default))
             draft.config.durability = durability_of(draft.config, standard->durability);
     }
-    if (!allows_deletion(config)) restore_retention(draft, *standard);
+    if (!allows_deletion(config) || config.settings.contains(cluster::kDefaultsSetting))
+        restore_retention(draft, *standard);
     // Who asks for more copies that count means that so many make a batch durable, too.
     if (has_entry(changes, kMinInSync) && !has_entry(changes, kAckQuorum) && draft.ack_quorum)
         draft.ack_quorum = std::max(*draft.ack_quorum, *draft.min_in_sync);
+    if (const auto stored = draft.config.settings.find(std::string(kAckQuorum));
+        stored != draft.config.settings.end() && config_number(stored->second) < draft.ack_quorum)
+        stored->second = std::to_string(*draft.ack_quorum);
     return finish(std::move(draft), changes);
 }
 
@@ -389,7 +457,9 @@ std::string ClusterConfigs::value_of(const cluster::TopicConfig& config,
     if (name == kDurability) return durability_text(config.durability);
     if (name == "walrus.reclaim.read") return config.retention.reclaim_read ? "true" : "false";
     if (name == cluster::kRemoteStorageConfig) return "false";
-    if (const std::string* value = broker_default(name)) return *value;
+    if (name.starts_with("flush.") && config.durability != cluster::Durability::kDisk)
+        return std::string(kNever);
+    if (const auto value = default_of(config, name)) return std::string(*value);
     return std::string(find_config_rule(name)->standard);
 }
 
@@ -399,7 +469,7 @@ std::string ClusterConfigs::warning(const std::vector<ConfigEntry>& configs) con
 
 // Topics that were made before settings were kept only have what they came to.
 std::vector<ConfigEntry> ClusterConfigs::describe(const cluster::TopicConfig& config) const {
-    const auto standard = defaults(config.replication_factor);
+    const auto standard = defaults_of(config, config.replication_factor);
     // A topic that does not delete stores no retention limits.  It reports those that would apply.
     Draft shown{.config = config};
     if (standard && !allows_deletion(config)) restore_retention(shown, *standard);

@@ -15,9 +15,12 @@
 //   walrus.reclaim.read         true: what every cursor has passed goes
 //
 // What was set is in TopicConfig::settings, as it was written, and what it comes to beside it.
+// A config that has cluster::kDefaultsSetting takes its defaults from there.  Any other config
+// takes them from this broker.
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -38,6 +41,12 @@ struct TimestampLimits {
 // Topics of earlier releases lack the mark and keep accepting any timestamp until a limit is set.
 void enable_default_timestamp_limit(cluster::TopicConfig& config);
 
+// Returns true if existing topics follow a change of this config's default.  The other defaults
+// apply when a topic is created.
+bool is_inherited(std::string_view name);
+// Returns the entries of a text that has the form of cluster::kDefaultsSetting.
+std::vector<ConfigEntry> parse_defaults(std::string_view defaults);
+
 class ClusterConfigs {
 public:
     struct Limits {
@@ -49,6 +58,14 @@ public:
     // kInvalidArgument.
     static Result<ClusterConfigs> make(const Limits& limits,
                                        const std::vector<ConfigEntry>& changed);
+
+    // Returns this broker's inherited defaults in the form of cluster::kDefaultsSetting.
+    std::string inherited_defaults() const;
+    // Returns the configs of a broker that has these inherited defaults instead.
+    ClusterConfigs with_defaults(std::string_view inherited) const;
+    // Returns `config` with these defaults in force for everything that the topic does not set.
+    Result<cluster::TopicConfig> inheriting(cluster::TopicConfig config,
+                                            const std::string& inherited) const;
 
     // What a new topic has.  `replication_factor` 0: the default in a cluster of so many nodes.
     // kInvalidArgument: an unknown name, an impossible value, or too few nodes.
@@ -90,14 +107,18 @@ private:
     static Result<cluster::TopicConfig> with_quorums(const Draft& draft);
     // Completes a topic's config after `changes` were applied to the draft.
     Result<cluster::TopicConfig> finish(Draft draft, const std::vector<ConfigEntry>& changes) const;
-    // Returns the value in the broker's topic_defaults, or null.
-    const std::string* broker_default(std::string_view name) const;
+    // Returns the value in the topic_defaults that apply to `config`.
+    std::optional<std::string_view> default_of(const cluster::TopicConfig& config,
+                                               std::string_view name) const;
     // Returns the value of a timestamp limit that the topic did not set itself.
     std::string default_timestamp_limit(const cluster::TopicConfig& config,
                                         std::string_view name) const;
 
     void restore_retention(Draft& draft, const cluster::TopicConfig& standard) const;
     Result<cluster::TopicConfig> defaults(std::uint32_t replication_factor) const;
+    // Returns the config of a topic that sets nothing, and has the same defaults as `config`.
+    Result<cluster::TopicConfig> defaults_of(const cluster::TopicConfig& config,
+                                             std::uint32_t replication_factor) const;
     std::string value_of(const cluster::TopicConfig& config, std::string_view name) const;
 
     Limits limits_;

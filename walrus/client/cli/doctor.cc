@@ -212,6 +212,7 @@ private:
         if (is_ready) check_corruption(brokers);
         check_racks(brokers);
         check_cluster_version();
+        check_topics();
         check_object_store();
         check_version(*address);
         check_clock(ready->date, before_ms, after_ms);
@@ -340,6 +341,16 @@ private:
         const auto version = read_cluster_version(context_);
         if (version && field_text(*version, "state") != "current")
             add("upgrade", Verdict::kWarning, explain_cluster_version(*version), *version);
+    }
+
+    // Reports conflicting configs, orphaned partitions and defaults that differ between brokers.
+    void check_topics() {
+        const auto response = context_.get("/v1/topic-warnings");
+        const Json document = Json::parse(response ? response->body : "", nullptr, false);
+        if (!document.contains("warnings")) return;
+        for (const Json& each : document["warnings"])
+            add("topics", Verdict::kWarning, field_text(each, "message"),
+                {{"kind", field_text(each, "kind")}, {"topic", field_text(each, "topic")}});
     }
 
     // Reports what has failed, and lets the broker write, read, list and delete a test object.

@@ -1,6 +1,7 @@
 #include "walrus/cluster/member/member_impl.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "walrus/base/log.h"
@@ -453,14 +454,23 @@ void ClusterMember::Impl::apply(const raft::Entry& command) {
         const auto lock = shards_->lock_metadata();
         return state_.apply(command.index, as_bytes(command.data.text()), &body);
     }();
-    placement_->metadata_changed(state_, body, result);
-    shards_->metadata_changed(body, result);
-    if (result.topic != 0) {
-        changed_topics_.insert(result.topic);
-    } else {
-        nodes_changed_ = true;
+    // A command for a whole topic is announced like one command for each of its partitions.
+    std::vector<cluster::CommandResult> parts;
+    for (const cluster::TopicId id : result.partitions)
+        parts.push_back({.index = result.index, .topic = id});
+    const auto changes = parts.empty() ? std::span(&result, 1) : std::span(std::as_const(parts));
+    for (const cluster::CommandResult& change : changes) {
+        placement_->metadata_changed(state_, body, change);
+        shards_->metadata_changed(body, change);
     }
-    segments_->metadata_changed(result);
+    for (const cluster::CommandResult& change : changes) {
+        if (change.topic != 0) {
+            changed_topics_.insert(change.topic);
+        } else {
+            nodes_changed_ = true;
+        }
+        segments_->metadata_changed(change);
+    }
     // Before it has registered, a broker replays old commands much faster than they happened.
     if (registered_)
         repair_rate_.applied(loop_.now_ms(), state_, as_bytes(command.data.text()), result);

@@ -4,12 +4,12 @@
 #include <vector>
 
 #include "walrus/cluster/metadata/cluster_state.h"
+#include "walrus/cluster/metadata/topics/partition_config.h"
 
 namespace walrus::member {
 
-// A key of TopicConfig::settings that holds the partition's min_ack from before the recovery.
-inline constexpr const char* kOriginalMinInSyncSetting = "/min-in-sync";
-// A metadata entry that exists while some partition may have that key.
+using cluster::kOriginalMinInSyncSetting;
+// A metadata entry that exists while some partition may have that setting.
 inline constexpr const char* kLoweredMinInSyncNote = "cluster/lowered-min-in-sync";
 
 // Lets so many brokers accept writes, and remembers the original value.  Returns false if they

@@ -12,6 +12,7 @@
 #include "walrus/base/result.h"
 #include "walrus/cluster/member/trace.h"
 #include "walrus/cluster/metadata/cluster_state.h"
+#include "walrus/cluster/metadata/topics/topic_lookup.h"
 #include "walrus/cluster/segments/output.h"
 #include "walrus/records/producer_table.h"
 
@@ -85,6 +86,9 @@ public:
     const cluster::Topic* partition(cluster::TopicId id) const {
         const auto found = state_.data().topics.find(id);
         return found == state_.data().topics.end() ? nullptr : &found->second;
+    }
+    bool may_clean_up(const cluster::Topic& of) const {
+        return cluster::may_clean_up(state_.data(), of);
     }
 
 private:

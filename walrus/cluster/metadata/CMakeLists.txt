@@ -3,7 +3,8 @@ set(cluster_metadata_sources
   apply/apply_topics.cc cluster_state.cc reassignment.cc segment_list.cc cluster_version.cc
   command_codec.cc dedup_table.cc metadata.cc placement.cc snapshot_codec.cc state_check.cc
   group_index.cc note_budget.cc racks.cc partial_state.cc apply/apply_remote.cc remote_log.cc
-  share_state.cc removed_brokers.cc)
+  share_state.cc apply/apply_topic_records.cc topics/partition_config.cc
+  topics/partition_names.cc topics/topic_lookup.cc removed_brokers.cc)
 
 walrus_room(cluster_metadata
   HEADERS leader_rotation.h reassignment.h segment_list.h sparse_segment.h
@@ -12,10 +13,13 @@ walrus_room(cluster_metadata
           group_index.h note_budget.h snapshot_map.h
           segment_cursor.h racks.h start_offset.h partial_state.h remote_log.h share_state.h
           output_status.h removed_brokers.h
+          topics/partition_config.h topics/partition_names.h topics/topic_lookup.h
+          topics/topic_record.h
   SOURCES ${cluster_metadata_sources}
   DEPS    walrus::base walrus::records
   TESTS   cluster_state_random_test.cc cluster_state_test.cc command_codec_test.cc placement_test.cc
           group_offsets_test.cc note_budget_test.cc snapshot_codec_test.cc remote_log_test.cc
+          topics/topic_record_test.cc
   TEST_DEPS walrus::testing
   BENCHES remote_log_bench.cc snapshot_bench.cc
   FUZZERS apply/apply_fuzz.cc

@@ -27,7 +27,7 @@ std::string ClusterState::snapshot() const {
 
 CommandResult ClusterState::apply(Index index, const Command& command) {
     if (index <= data_.applied_index) return {.outcome = Outcome::kStaleIndex, .index = index};
-    const CommandResult result = run(index, command);
+    CommandResult result = run(index, command);
     finish(index, as_bytes(encode(command)), result);
     return result;
 }
@@ -35,9 +35,8 @@ CommandResult ClusterState::apply(Index index, const Command& command) {
 CommandResult ClusterState::apply(Index index, Bytes encoded, CommandBody* decoded) {
     if (index <= data_.applied_index) return {.outcome = Outcome::kStaleIndex, .index = index};
     auto command = decode_command(encoded);
-    const CommandResult result =
-        command ? run(index, *command)
-                : CommandResult{.outcome = Outcome::kMalformed, .index = index};
+    CommandResult result = command ? run(index, *command)
+                                   : CommandResult{.outcome = Outcome::kMalformed, .index = index};
     finish(index, encoded, result);
     if (command && decoded != nullptr) *decoded = std::move(command->body);
     return result;
@@ -55,7 +54,10 @@ CommandResult ClusterState::run(Index index, const Command& command) {
         topic_cache_.forget(deletion->topic);
     if (const auto* set = std::get_if<SetNotes>(&command.body); set && sets_version_state(*set))
         cluster_version_ = version_state(data_).current;
+    std::vector<TopicId> partitions = std::exchange(result.partitions, {});
+    for (const TopicId id : partitions) topic_cache_.forget(id);
     if (remembers) data_.dedup.remember(command.id, result);
+    result.partitions = std::move(partitions);
     return result;
 }
 

@@ -53,6 +53,9 @@ struct ClusterData {
     SnapshotMap<std::string, KeptNote> notes;
     SnapshotMap<TopicId, RemoteLog> remote_logs;
     SnapshotMap<ObjectId, StoredObject> objects;
+    SnapshotMap<std::string, TopicRecord> topic_records;  // By topic name.
+    // The partitions that accepted commands have yet to create.  Follows from `topic_records`.
+    std::uint64_t reserved_partitions = 0;
     ObjectTotals object_totals;                             // Follows from `objects`.
     std::map<std::string, TopicId, std::less<>> topic_ids;  // By name; follows from `topics`.
     std::uint64_t notes_bytes = 0;                          // Follows from `notes`.

@@ -15,6 +15,7 @@
 #include "walrus/cluster/metadata/command_result.h"
 #include "walrus/cluster/metadata/metadata.h"
 #include "walrus/cluster/metadata/remote_log.h"
+#include "walrus/cluster/metadata/topics/topic_record.h"
 
 namespace walrus::cluster {
 
@@ -158,6 +159,7 @@ struct ChangeReplicas {
 struct DropSegments {
     TopicId topic = 0;
     SegmentNumber first_kept = 0;
+    Index config_version = 0;  // See cleanup_condition() in topics/topic_lookup.h.
 
     bool operator==(const DropSegments&) const = default;
 };
@@ -254,6 +256,7 @@ struct ExpireProducers {
 struct TopicTrim {
     TopicId topic = 0;
     Offset log_start = {};
+    Index config_version = 0;  // See cleanup_condition() in topics/topic_lookup.h.
 
     bool operator==(const TopicTrim&) const = default;
 };
@@ -300,6 +303,7 @@ struct SetCompacted {
     TopicId topic = 0;
     TopicId expect_companion = 0;
     Compacted compacted = {};
+    Index config_version = 0;  // See cleanup_condition() in topics/topic_lookup.h.
 
     bool operator==(const SetCompacted&) const = default;
 };
@@ -354,6 +358,7 @@ struct ForgetObjects {
 struct OffloadSegments {
     TopicId topic = 0;
     SegmentNumber first_kept = 0;
+    Index config_version = 0;  // See cleanup_condition() in topics/topic_lookup.h.
 
     bool operator==(const OffloadSegments&) const = default;
 };
@@ -367,12 +372,73 @@ struct ForgetExtents {
     bool operator==(const ForgetExtents&) const = default;
 };
 
+// The first segments of new partitions, by partition index.
+using FirstSegments = std::map<std::uint32_t, NextSegment>;
+
+// Creates a topic.  This command and the next four need cluster version 7.  They act on a whole
+// topic, whereas CreateTopic, UpdateTopic and DeleteTopic act on one partition.
+struct AddTopic {
+    std::string name = {};
+    TopicConfig config = {};
+    TopicGrowth growth = {};
+    FirstSegments segments = {};   // They must include that of partition 0.
+    std::uint32_t max_topics = 0;  // The command is rejected if the cluster has so many.
+
+    bool operator==(const AddTopic&) const = default;
+};
+
+struct ConfigChange {
+    TopicConfig config = {};  // Partition 0 gets this config, and the others follow.
+    ReplicationChange replication = ReplicationChange::kNone;
+    std::vector<std::string> conflicts = {};  // Replaces TopicRecord::conflicts.
+
+    bool operator==(const ConfigChange&) const = default;
+};
+
+// Changes a topic's config, adds partitions, or does both.
+struct AlterTopic {
+    TopicId topic = 0;
+    Index expect_version = 0;  // The version of partition 0.
+    std::uint32_t expect_partition_count = 0;
+    std::optional<ConfigChange> change = {};
+    std::optional<TopicGrowth> growth = {};
+    FirstSegments segments = {};
+
+    bool operator==(const AlterTopic&) const = default;
+};
+
+// Deletes a topic with its partitions, its orphans and their compaction outputs.
+struct RemoveTopic {
+    TopicId topic = 0;
+
+    bool operator==(const RemoveTopic&) const = default;
+};
+
+// Carries out the next slice of what was decided for a topic.  It is safe to repeat or delay.
+struct ContinueTopic {
+    TopicId topic = 0;
+    FirstSegments segments = {};
+
+    bool operator==(const ContinueTopic&) const = default;
+};
+
+// Creates the record of a topic that has only partitions.  It is rejected if one of them was
+// created or configured after `observed_index`.
+struct ConvertTopic {
+    TopicId topic = 0;
+    Index observed_index = 0;
+    ConfigChange change = {};
+
+    bool operator==(const ConvertTopic&) const = default;
+};
+
 using CommandBody =
     std::variant<UpsertNode, SetNodeState, CreateTopic, UpdateTopic, DeleteTopic, SealAndOpen,
                  BeginSeal, Seal, UncleanSeal, OpenSegment, ChangeReplicas, DropSegments,
                  AcquireCursor, CommitCursors, DeleteCursor, InitProducer, ExpireProducers,
                  TrimTopics, SetNotes, Settle, SetCompacted, ChangeOffsets, ReserveObject,
-                 CommitObject, ForgetObjects, OffloadSegments, ForgetExtents>;
+                 CommitObject, ForgetObjects, OffloadSegments, ForgetExtents, AddTopic, AlterTopic,
+                 RemoveTopic, ContinueTopic, ConvertTopic>;
 // The first so many of them.
 inline constexpr std::size_t kCommandsOfVersion1 = 17;
 inline constexpr std::size_t kCommandsOfVersion2 = 18;

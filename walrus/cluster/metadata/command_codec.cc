@@ -3,9 +3,23 @@
 #include "walrus/cluster/metadata/metadata_fields.h"
 
 namespace walrus::cluster {
+namespace {
+
+bool has_config_version(const CommandBody& body) {
+    if (const auto* drop = std::get_if<DropSegments>(&body)) return drop->config_version != 0;
+    if (const auto* set = std::get_if<SetCompacted>(&body)) return set->config_version != 0;
+    if (const auto* move = std::get_if<OffloadSegments>(&body)) return move->config_version != 0;
+    const auto* const trim = std::get_if<TrimTopics>(&body);
+    return trim != nullptr && std::ranges::any_of(trim->trims, [](const TopicTrim& each) {
+               return each.config_version != 0;
+           });
+}
+
+}  // namespace
 
 std::string encode(const Command& command) {
-    return wire::encode(kCommandVersion, command);
+    return wire::encode(
+        has_config_version(command.body) ? kConditionalCommandVersion : kCommandVersion, command);
 }
 
 std::string encode(const CommandResult& result) {
@@ -13,7 +27,7 @@ std::string encode(const CommandResult& result) {
 }
 
 Result<Command> decode_command(Bytes bytes) {
-    return wire::decode<Command>(1, kCommandVersion, bytes, "command");
+    return wire::decode<Command>(1, kConditionalCommandVersion, bytes, "command");
 }
 
 CommandId peek_command_id(Bytes bytes) {

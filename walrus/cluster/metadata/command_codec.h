@@ -15,12 +15,15 @@ namespace walrus::cluster {
 // read for ever.  A node that does not know a version would make another state of the same log, so
 // a newer version needs a new cluster version and is written only from then on (cluster_version.h).
 inline constexpr std::uint8_t kCommandVersion = 4;
+// Only a command with a `config_version`, which needs cluster version 7, is written in this
+// version.
+inline constexpr std::uint8_t kConditionalCommandVersion = 5;
 inline constexpr std::uint8_t kResultVersion = 1;
 
 std::string encode(const Command& command);
 std::string encode(const CommandResult& result);
 
-// kCorruption: not exactly one value of a known version.  What decodes from the newest version
+// kCorruption: not exactly one value of a known version.  What decodes from kCommandVersion
 // encodes to the same bytes.
 Result<Command> decode_command(Bytes bytes);
 // Returns the id of an encoded command without decoding its body, or no id if it is too short.

@@ -52,6 +52,16 @@ std::vector<CommandBody> one_of_each() {
         ForgetObjects{{3, 4}},
         OffloadSegments{3, 4},
         ForgetExtents{{{3, Offset{4}}}, true},
+        AddTopic{"t", {}, {2, 3, 4, {{1, 2, 3}}, {5}}, {{0, next}}, 6},
+        AlterTopic{3,
+                   4,
+                   5,
+                   ConfigChange{{}, ReplicationChange::kFactor, {"c"}},
+                   TopicGrowth{6},
+                   {{5, next}}},
+        RemoveTopic{3},
+        ContinueTopic{3, {{4, next}}},
+        ConvertTopic{3, 4, {}},
     };
 }
 
@@ -233,10 +243,21 @@ TEST(CommandCodec, ASnapshotOfVersionOneIsReadForEver) {
     EXPECT_EQ(topic.last().leader_epoch, topic.last().number) << "as that build told it";
 }
 
+TEST(CommandCodec, OnlyACommandWithAConfigVersionHasVersionFive) {
+    std::string expected = encode(Command{{1, 2}, DropSegments{3, 4}});
+    EXPECT_EQ(expected[0], 4);
+    expected[0] = 5;
+    expected += std::string("\7\0\0\0\0\0\0\0", 8);
+    EXPECT_EQ(encode(Command{{1, 2}, DropSegments{3, 4, 7}}), expected);
+    for (const Command& command : {Command{{1, 2}, TrimTopics{{{3, Offset{4}}, {5, Offset{6}, 7}}}},
+                                   Command{{1, 2}, SetCompacted{3, 4, {}, 7}}})
+        EXPECT_EQ(decode_command(as_bytes(encode(command))).value(), command);
+}
+
 TEST(CommandCodec, OtherVersionsFlagsAndEnumeratorsAreRefused) {
     std::string bytes = encode(Command{{1, 2}, SetNodeState{1, NodeState::kRemoved, 6}});
     std::string other = bytes;
-    for (const char version : {'\0', '\5'}) {
+    for (const char version : {'\0', '\6'}) {
         other[0] = version;
         EXPECT_FALSE(decode_command(as_bytes(other)));
     }

@@ -40,6 +40,9 @@ struct CommandResult {
     ProducerId producer = 0;
     std::uint16_t producer_epoch = 0;
     std::vector<Outcome> items = {};  // CommitCursors, TrimTopics: one of each.
+    // The partitions that a command for a whole topic has created, changed or deleted.  This list
+    // is not encoded, and it is empty in the result of a repeated command.
+    std::vector<TopicId> partitions = {};
 
     bool applied() const { return outcome == Outcome::kApplied; }
     bool operator==(const CommandResult&) const = default;

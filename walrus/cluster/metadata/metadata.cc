@@ -3,7 +3,19 @@
 #include <algorithm>
 #include <set>
 
+#include "walrus/cluster/metadata/topics/partition_config.h"
+
 namespace walrus::cluster {
+
+// With a topic record, a config that fits must still fit after a reassignment or with new defaults.
+std::size_t settings_bytes(const TopicConfig& config) {
+    const bool counts_all = !config.settings.contains(kDefaultsSetting);
+    std::size_t size_bytes = 0;
+    for (const auto& [name, value] : config.settings)
+        if (counts_all || !(name.starts_with('/') || name == kReplicationFactorSetting))
+            size_bytes += name.size() + value.size();
+    return size_bytes;
+}
 
 const char* fault_of(const TopicConfig& config) {
     const std::set<NodeId> assigned(config.assigned.begin(), config.assigned.end());
@@ -22,9 +34,7 @@ const char* fault_of(const TopicConfig& config) {
     if (config.limits.max_records == 0 || config.limits.max_records > kMostRecords) {
         return "max_records must be 1 to 2^40";
     }
-    std::size_t settings_bytes = 0;
-    for (const auto& [name, value] : config.settings) settings_bytes += name.size() + value.size();
-    if (settings_bytes > kMaxSettingsBytes) return "settings must have 4096 bytes at most";
+    if (settings_bytes(config) > kMaxSettingsBytes) return "settings must have 4096 bytes at most";
     return nullptr;
 }
 

@@ -78,8 +78,9 @@ struct TopicConfig {
 
     bool operator==(const TopicConfig&) const = default;
 };
-// Of the names and values of TopicConfig::settings together.
 inline constexpr std::size_t kMaxSettingsBytes = 4096;
+// Returns the size of the names and values that count towards kMaxSettingsBytes.
+std::size_t settings_bytes(const TopicConfig& config);
 
 // Why the configuration is impossible, or nullptr.
 const char* fault_of(const TopicConfig& config);

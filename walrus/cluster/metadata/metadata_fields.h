@@ -164,6 +164,7 @@ void fields(Io& io, Like<Io, ChangeReplicas>& v) {
 template <class Io>
 void fields(Io& io, Like<Io, DropSegments>& v) {
     io(v.topic, v.first_kept);
+    if (io.version() >= 5) io(v.config_version);
 }
 template <class Io>
 void fields(Io& io, Like<Io, AcquireCursor>& v) {
@@ -206,6 +207,7 @@ void fields(Io& io, Like<Io, ExpireProducers>& v) {
 template <class Io>
 void fields(Io& io, Like<Io, TopicTrim>& v) {
     io(v.topic, v.log_start);
+    if (io.version() >= 5) io(v.config_version);
 }
 template <class Io>
 void fields(Io& io, Like<Io, TrimTopics>& v) {
@@ -230,6 +232,7 @@ void fields(Io& io, Like<Io, Settle>& v) {
 template <class Io>
 void fields(Io& io, Like<Io, SetCompacted>& v) {
     io(v.topic, v.expect_companion, v.compacted);
+    if (io.version() >= 5) io(v.config_version);
 }
 template <class Io>
 void fields(Io& io, Like<Io, ReserveObject>& v) {
@@ -254,10 +257,44 @@ void fields(Io& io, Like<Io, ForgetObjects>& v) {
 template <class Io>
 void fields(Io& io, Like<Io, OffloadSegments>& v) {
     io(v.topic, v.first_kept);
+    if (io.version() >= 5) io(v.config_version);
 }
 template <class Io>
 void fields(Io& io, Like<Io, ForgetExtents>& v) {
     io(v.from, v.is_for_all);
+}
+template <class Io>
+void fields(Io& io, Like<Io, TopicGrowth>& v) {
+    io(v.partition_count, v.request, v.spread, v.assignments, v.start_offsets);
+}
+template <class Io>
+void fields(Io& io, Like<Io, TopicRecord>& v) {
+    io(v.id, v.config, v.partitions, v.partition_count, v.created_by, v.conflicts);
+    io(v.growth, v.prepared_count, v.outdated_count, v.replication_change, v.is_deleting);
+}
+template <class Io>
+void fields(Io& io, Like<Io, AddTopic>& v) {
+    io(v.name, v.config, v.growth, v.segments, v.max_topics);
+}
+template <class Io>
+void fields(Io& io, Like<Io, ConfigChange>& v) {
+    io(v.config, v.replication, v.conflicts);
+}
+template <class Io>
+void fields(Io& io, Like<Io, AlterTopic>& v) {
+    io(v.topic, v.expect_version, v.expect_partition_count, v.change, v.growth, v.segments);
+}
+template <class Io>
+void fields(Io& io, Like<Io, RemoveTopic>& v) {
+    io(v.topic);
+}
+template <class Io>
+void fields(Io& io, Like<Io, ContinueTopic>& v) {
+    io(v.topic, v.segments);
+}
+template <class Io>
+void fields(Io& io, Like<Io, ConvertTopic>& v) {
+    io(v.topic, v.observed_index, v.change);
 }
 
 template <class Io>

@@ -38,6 +38,7 @@ void fields(Io& io, Like<Io, ClusterData>& v) {
     io(v.nodes, v.topics, v.producers, v.dedup);
     if (io.version() >= 3) io(v.notes);
     if (io.version() >= 6) io(v.remote_logs, v.objects);
+    if (io.version() >= 7) io(v.topic_records);
 }
 
 namespace {
@@ -45,13 +46,14 @@ namespace {
 // Returns the format version in which both encoders write `data`.
 std::uint8_t version_to_write(const ClusterData& data) {
     const ClusterVersion version = version_state(data).current;
+    if (version >= kClusterVersion7) return kTopicSnapshotVersion;
     if (version >= kClusterVersion6) return kRemoteSnapshotVersion;
     return version >= kClusterVersion3 ? kExtendedSnapshotVersion : kSnapshotVersion;
 }
 
 Result<ClusterData> decode_stored_fields(const SnapshotSource& source) {
     StreamDecoder io(source);
-    if (io.version() < 1 || io.version() > kRemoteSnapshotVersion) io.fail();
+    if (io.version() < 1 || io.version() > kTopicSnapshotVersion) io.fail();
     ClusterData data;
     fields(io, data);
     if (io.finish()) return data;
@@ -100,6 +102,8 @@ Result<ClusterData> decode_snapshot(const SnapshotSource& source) {
         data->object_totals.size_bytes += object.size_bytes;
         data->object_totals.released += object.released != 0 ? 1 : 0;
     }
+    for (const auto& [name, record] : data->topic_records)
+        data->reserved_partitions += missing_partitions(record);
     if (const auto fault = fault_of(*data)) {
         return Error{Errc::kCorruption, "cluster snapshot: " + *fault};
     }

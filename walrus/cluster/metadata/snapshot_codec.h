@@ -19,6 +19,8 @@ inline constexpr std::uint8_t kSnapshotVersion = 4;
 inline constexpr std::uint8_t kExtendedSnapshotVersion = 5;
 // What is written from cluster version 6.
 inline constexpr std::uint8_t kRemoteSnapshotVersion = 6;
+// What is written from cluster version 7.
+inline constexpr std::uint8_t kTopicSnapshotVersion = 7;
 
 std::string encode(const ClusterData& data);
 // kCorruption: not a snapshot of a known version, or a state that no commands lead to.

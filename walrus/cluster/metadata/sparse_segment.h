@@ -6,15 +6,14 @@
 
 #include <cstdint>
 
-#include "walrus/cluster/metadata/metadata.h"
+#include "walrus/cluster/metadata/topics/partition_config.h"
 
 namespace walrus::cluster {
 
 inline constexpr std::uint64_t kSparseSegmentOffsets = std::uint64_t{1} << 32;
 
 inline bool needs_sparse_segments(const TopicConfig& config) {
-    const auto found = config.settings.find("walrus.accept.gaps");
-    return found != config.settings.end() && found->second == "true" &&
+    return stored_value(config, "walrus.accept.gaps") == "true" &&
            config.limits.max_records < kSparseSegmentOffsets;
 }
 

@@ -4,6 +4,8 @@
 #include <unordered_map>
 
 #include "walrus/cluster/metadata/apply/apply.h"
+#include "walrus/cluster/metadata/topics/partition_config.h"
+#include "walrus/cluster/metadata/topics/topic_lookup.h"
 
 namespace walrus::cluster {
 namespace {
@@ -119,6 +121,26 @@ Fault check_topic(const Topic& topic, const ClusterData& data) {
     return {};
 }
 
+Fault check_record(const std::string& name, const TopicRecord& record, const ClusterData& data) {
+    std::vector<TopicId> named = partitions_named(data, name);
+    named.resize(std::max(named.size(), record.partitions.size()));
+    if (named != record.partitions || named.empty() || record.id == 0 || named.front() != record.id)
+        return "the list of partitions is wrong";
+    const bool is_prepared = record.is_growing()
+                                 ? record.partition_count <= record.prepared_count &&
+                                       record.prepared_count < record.growth.partition_count
+                                 : record.partition_count == record.prepared_count;
+    if (!is_prepared || record.prepared_count > count_before_gap(named) ||
+        !is_valid_growth(record.growth) ||
+        (!record.is_deleting && record.outdated_count >= record.prepared_count))
+        return "the remaining work is impossible";
+    for (std::uint32_t index = 0; index < record.prepared_count; ++index)
+        if (!record.is_outdated(index) &&
+            topic_part(data.topics.at(named[index]).config) != record.config)
+            return "a partition has another config than the topic";
+    return {};
+}
+
 }  // namespace
 
 std::optional<std::string> fault_of(const ClusterData& data) {
@@ -134,6 +156,8 @@ std::optional<std::string> fault_of(const ClusterData& data) {
             return "topic " + std::to_string(id) + ": " + *fault;
         }
     }
+    for (const auto& [name, record] : data.topic_records)
+        if (Fault fault = check_record(name, record, data)) return "topic " + name + ": " + *fault;
     for (const auto& [name, producer] : data.producers) {
         const bool given = producer.id >= 1 && producer.id < data.next_producer;
         if (!given || producer.last_used > data.applied_index) return "producer " + name;

@@ -4,6 +4,8 @@
 #include <limits>
 #include <optional>
 
+#include "walrus/cluster/metadata/topics/partition_config.h"
+
 namespace walrus::cluster {
 namespace {
 
@@ -21,8 +23,8 @@ std::optional<Offset> slowest_cursor(const Topic& topic, std::optional<Offset> s
 
 // Returns true if the topic's cleanup.policy lacks "delete".  Such a topic keeps every key.
 bool is_compact_only(const TopicConfig& config) {
-    const auto policy = config.settings.find("cleanup.policy");
-    return policy != config.settings.end() && policy->second.find("delete") == std::string::npos;
+    return stored_value(config, "cleanup.policy").value_or("delete").find("delete") ==
+           std::string_view::npos;
 }
 
 }  // namespace

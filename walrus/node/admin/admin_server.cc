@@ -19,6 +19,7 @@
 #include "walrus/node/admin/admin_documents.h"
 #include "walrus/node/admin/backup_endpoints.h"
 #include "walrus/node/admin/exposition.h"
+#include "walrus/node/admin/http_errors.h"
 #include "walrus/node/admin/http_listener.h"
 #include "walrus/node/admin/http_router.h"
 #include "walrus/node/admin/status_page.h"
@@ -82,28 +83,6 @@ void gather(net::Loop& loop, const AnswerPtr& answer, const std::shared_ptr<Admi
     loop.post([&loop, answer, page] { gather(loop, answer, page); });
 }
 
-int status_of(Errc code) {
-    switch (code) {
-        case Errc::kNotFound: return 404;
-        case Errc::kInvalidArgument:
-        case Errc::kOutOfRange:
-        case Errc::kTooLarge: return 400;
-        case Errc::kAlreadyExists:
-        case Errc::kBusy: return 409;
-        case Errc::kClosed:
-        case Errc::kNotLeader: return 503;
-        case Errc::kTimeout: return 504;
-        case Errc::kUnsupported:
-        case Errc::kNoSpace:
-        case Errc::kResourceExhausted:
-        case Errc::kIo:
-        case Errc::kCorruption:
-        case Errc::kPoisoned:
-        case Errc::kFenced: break;
-    }
-    return 500;
-}
-
 void refuse(HttpResponse& response, int status, std::string_view why) {
     response.status = status;
     response.set_content(error_json(why), kJson);
@@ -133,28 +112,10 @@ bool is_same(std::string_view given, std::string_view wanted) {
 HttpQueue classify(std::string_view method, std::string_view path) {
     if (path == "/livez") return HttpQueue::kLiveness;
     if (path == "/readyz" || path == "/healthz") return HttpQueue::kReadiness;
-    const bool needs_metadata = method == "POST" || path.starts_with("/v1/topics") ||
+    const bool needs_metadata = method == "POST" || path.starts_with("/v1/topic") ||
                                 path == "/v1/groups" || path == "/v1/segments" ||
                                 path == kAccessPath || path.starts_with("/v1/nodes/");
     return needs_metadata ? HttpQueue::kAfterStartup : HttpQueue::kGeneral;
-}
-
-// Returns the message for an error that does not come from a handler.
-std::string_view generic_error(int status) {
-    switch (status) {
-        case 404:
-            return "no such endpoint; the GET endpoints are /, /livez, /readyz, /metrics, "
-                   "/v1/node, /v1/topics, /v1/topics/TOPIC, /v1/topics/TOPIC/messages, /v1/groups, "
-                   "/v1/cluster, /v1/cluster/version, /v1/nodes, /v1/segments, /v1/may-stop, "
-                   "/v1/object-store, /v1/trace, /v1/config and /v1/version";
-        case 413:
-            return "the request body is too large; the limit is 1 MiB, or 8 KiB for form data";
-        case 414: return "the request line is longer than the limit of 8 KiB";
-        case 500: return "internal error while handling the request";
-        default:
-            return "malformed HTTP request; note that a POST needs a Content-Length header, as "
-                   "sent by curl -d '' URL";
-    }
 }
 
 class HttpServer final : public AdminServer {
@@ -476,6 +437,7 @@ void HttpServer::route_operations() {
             operate({.verb = verb}, response);
         };
     };
+    router_.get("/v1/topic-warnings", by_verb("topic-warnings"));
     router_.get("/v1/cluster/version", by_verb("version"));
     router_.post("/v1/cluster/version/hold", by_verb("version-hold"));
     router_.post("/v1/cluster/version/release", by_verb("version-release"));

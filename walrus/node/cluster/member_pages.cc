@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "walrus/broker/topics/topic_checks.h"
 #include "walrus/cluster/member/health/health_reporter.h"
 #include "walrus/cluster/metadata/racks.h"
 #include "walrus/node/admin/admin_json.h"
@@ -29,6 +30,13 @@ using Json = nlohmann::ordered_json;
 
 // Below the time that the admin server waits for the loop.
 constexpr std::uint64_t kPatienceMs = 4'000;
+
+std::string topic_warnings_document(const cluster::ClusterState& state) {
+    Json warnings = Json::array();
+    for (const broker::TopicWarning& each : broker::topic_warnings(state))
+        warnings.push_back({{"kind", each.kind}, {"topic", each.topic}, {"message", each.message}});
+    return json_document({{"warnings", std::move(warnings)}});
+}
 
 Json log_json(const member::ClusterMember::MetadataFacts& facts) {
     return {{"term", facts.term},
@@ -256,6 +264,8 @@ void MemberAdmin::operate(const OperationRequest& request, JsonCallback done) {
         return operate_on_version(member_, request.verb, done);
     if (request.node.empty() && request.topic.empty() && is_object_store_verb(request.verb))
         return operate_on_object_store(remote_storage_, member_.state(), request.verb, done);
+    if (request.node.empty() && request.topic.empty() && request.verb == "topic-warnings")
+        return done(topic_warnings_document(member_.state()));
     const auto operation = parse_operation(request);
     if (!operation) return done(operation.error());
     member_.operate(*operation, kPatienceMs,

@@ -351,7 +351,8 @@ std::vector<Setting> topic_settings() {
         {.name = "topic_defaults",
          .value_name = "NAME=VALUE",
          .help = "Default value of a topic config, such as retention.ms=86400000. It applies to "
-                 "topics that do not set the config. Repeat the flag to set several defaults.",
+                 "topics that do not set the config, once all brokers have the same value. Repeat "
+                 "the flag to set several defaults.",
          .is_list = true,
          .set = set_topic_defaults,
          .show = show_topic_defaults},

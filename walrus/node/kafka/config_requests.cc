@@ -258,6 +258,8 @@ void alter_all(const Context& context, const Request& request, Call call) {
                                              : kept_configs_warning(asked.type, alteration.configs);
         broker::TopicChange change{.configs = std::move(alteration.configs),
                                    .validate_only = request.validate_only};
+        if (is_topic)
+            change.derive_configs = [context, asked] { return alter(context, asked).configs; };
         const auto tell = [answer, i, is_topic, warning](const Status& status) {
             AlteredResource& done = answer->response.responses[i];
             done.error = admin_error(status);

@@ -35,12 +35,28 @@ CommandResult apply_body(ClusterData& data, Index index, const CommitObject& com
 CommandResult apply_body(ClusterData& data, Index index, const ForgetObjects& command);
 CommandResult apply_body(ClusterData& data, Index index, const OffloadSegments& command);
 CommandResult apply_body(ClusterData& data, Index index, const ForgetExtents& command);
+CommandResult apply_body(ClusterData& data, Index index, const AddTopic& command);
+CommandResult apply_body(ClusterData& data, Index index, const AlterTopic& command);
+CommandResult apply_body(ClusterData& data, Index index, const RemoveTopic& command);
+CommandResult apply_body(ClusterData& data, Index index, const ContinueTopic& command);
+CommandResult apply_body(ClusterData& data, Index index, const ConvertTopic& command);
 
 inline CommandResult rejected(Outcome outcome) {
     return {.outcome = outcome};
 }
 
 Topic* find_topic(ClusterData& data, TopicId id);
+// These three change a partition without any check.  `partition` needs a name and a config.
+TopicId add_partition(ClusterData& data, Index index, Topic partition, Offset start,
+                      const NextSegment& next);
+void configure_partition(ClusterData& data, Index index, Topic& partition, TopicConfig config);
+void erase_partition(ClusterData& data, Index index, Topic& partition);
+// Returns true if a command's `config_version` keeps it from being applied.
+bool is_cleanup_stale(const ClusterData& data, const Topic& partition, Index config_version);
+// Returns the record's part of ClusterData::reserved_partitions.
+std::uint32_t missing_partitions(const TopicRecord& record);
+// Returns true if every list of the growth has possible values.
+bool is_valid_growth(const TopicGrowth& growth);
 // The highest log end that is possible.  The high watermark of an unsealed segment is not known
 // here: who proposes an offset looks at that.
 Offset offset_limit(const Topic& topic);

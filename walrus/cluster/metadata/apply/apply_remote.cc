@@ -194,6 +194,8 @@ CommandResult apply_body(ClusterData& data, Index, const ForgetObjects& command)
 CommandResult apply_body(ClusterData& data, Index index, const OffloadSegments& command) {
     Topic* const topic = find_topic(data, command.topic);
     if (topic == nullptr) return rejected(Outcome::kNotFound);
+    if (is_cleanup_stale(data, *topic, command.config_version))
+        return rejected(Outcome::kStaleVersion);
     const Segment* const kept = topic->segment(command.first_kept);
     const RemoteLog* const log = data.remote_log(topic->id);
     if (kept == nullptr || log == nullptr || !has_remote_storage(topic->config) ||

@@ -8,6 +8,9 @@
 #include "walrus/cluster/metadata/segment_list.h"
 #include "walrus/cluster/metadata/sparse_segment.h"
 #include "walrus/cluster/metadata/start_offset.h"
+#include "walrus/cluster/metadata/topics/partition_config.h"
+#include "walrus/cluster/metadata/topics/partition_names.h"
+#include "walrus/cluster/metadata/topics/topic_lookup.h"
 
 namespace walrus::cluster {
 namespace {
@@ -35,6 +38,11 @@ void update_companion(ClusterData& data, Index index, const Topic& topic) {
 }
 
 }  // namespace
+
+bool is_cleanup_stale(const ClusterData& data, const Topic& partition, Index config_version) {
+    return config_version != 0 &&
+           (config_version != partition.version || !may_clean_up(data, partition));
+}
 
 Topic* find_topic(ClusterData& data, TopicId id) {
     const auto found = data.topics.find(id);
@@ -80,6 +88,38 @@ Segment make_segment(const ClusterData& data, const TopicConfig& config, Segment
             .version = index};
 }
 
+TopicId add_partition(ClusterData& data, Index index, Topic partition, Offset start,
+                      const NextSegment& next) {
+    const TopicId id = partition.id = data.next_topic++;
+    partition.version = index;
+    Segment first = make_segment(data, partition.config, 1, start, next, index);
+    first.leader_epoch = next.counts_leaders ? 0 : 1;
+    partition.segments.emplace(1, std::move(first));
+    data.topic_ids.emplace(partition.name, id);
+    data.topics.emplace(id, std::move(partition));
+    return id;
+}
+
+void configure_partition(ClusterData& data, Index index, Topic& partition, TopicConfig config) {
+    // The broker turns remote storage off only with remote.log.delete.on.disable.
+    if (partition.has_remote_history && has_remote_storage(partition.config) &&
+        !has_remote_storage(config)) {
+        partition.trimmed = partition.first().base;
+        partition.compacted = {};
+        prune_remote_log(data, partition, index);
+    }
+    partition.config = std::move(config);
+    partition.version = index;
+    update_companion(data, index, partition);
+}
+
+void erase_partition(ClusterData& data, Index index, Topic& partition) {
+    data.group_index.remove_partition(partition);
+    delete_remote_log(data, partition.id, index);
+    data.topic_ids.erase(partition.name);
+    data.topics.erase(partition.id);
+}
+
 CommandResult apply_body(ClusterData& data, Index index, const CreateTopic& command) {
     if (command.name.empty() || command.name.size() > kMaxNameBytes) {
         return rejected(Outcome::kInvalid);
@@ -88,7 +128,11 @@ CommandResult apply_body(ClusterData& data, Index index, const CreateTopic& comm
     if (const auto taken = data.topic_ids.find(command.name); taken != data.topic_ids.end()) {
         return {.outcome = Outcome::kAlreadyExists, .topic = taken->second};
     }
-    if (data.topics.size() >= max_partitions(data)) return rejected(Outcome::kLimit);
+    if (const auto name = parse_cluster_topic(command.name);
+        name && find_record(data, name->topic) != nullptr)
+        return rejected(Outcome::kStaleVersion);
+    if (data.topics.size() + data.reserved_partitions >= max_partitions(data))
+        return rejected(Outcome::kLimit);
     const Outcome check = check_next(data, command.config, command.next);
     if (check != Outcome::kApplied) return rejected(check);
     TopicConfig config = command.config;
@@ -101,16 +145,8 @@ CommandResult apply_body(ClusterData& data, Index index, const CreateTopic& comm
         if (start.value >= kStartOffsetBound) return rejected(Outcome::kInvalid);
     }
 
-    Topic topic{.id = data.next_topic++,
-                .name = command.name,
-                .config = std::move(config),
-                .version = index};
-    Segment first = make_segment(data, command.config, 1, start, command.next, index);
-    first.leader_epoch = command.next.counts_leaders ? 0 : 1;
-    topic.segments.emplace(1, std::move(first));
-    const TopicId id = topic.id;
-    data.topics.emplace(id, std::move(topic));
-    data.topic_ids.emplace(command.name, id);
+    const TopicId id = add_partition(
+        data, index, {.name = command.name, .config = std::move(config)}, start, command.next);
     return {.topic = id, .segment = 1, .epoch = Epoch{index}};
 }
 
@@ -118,21 +154,16 @@ CommandResult apply_body(ClusterData& data, Index index, const UpdateTopic& comm
     Topic* topic = find_topic(data, command.topic);
     if (topic == nullptr) return rejected(Outcome::kNotFound);
     CommandResult result{.topic = topic->id};
-    if (fault_of(command.config) != nullptr) {
+    const auto [record, number] = record_of(data, *topic);
+    TopicConfig config =
+        record != nullptr ? with_replication_of(topic->config, command.config) : command.config;
+    if (fault_of(config) != nullptr) {
         result.outcome = Outcome::kInvalid;
-    } else if (topic->version != command.expect_version) {
+    } else if (topic->version != command.expect_version ||
+               (record != nullptr && record->is_outdated(number))) {
         result.outcome = Outcome::kStaleVersion;
     } else {
-        // The broker turns remote storage off only with remote.log.delete.on.disable.
-        if (topic->has_remote_history && has_remote_storage(topic->config) &&
-            !has_remote_storage(command.config)) {
-            topic->trimmed = topic->first().base;
-            topic->compacted = {};
-            prune_remote_log(data, *topic, index);
-        }
-        topic->config = command.config;
-        topic->version = index;
-        update_companion(data, index, *topic);
+        configure_partition(data, index, *topic, std::move(config));
     }
     return result;
 }
@@ -141,13 +172,10 @@ CommandResult apply_body(ClusterData& data, Index index, const DeleteTopic& comm
     Topic* topic = find_topic(data, command.topic);
     if (topic == nullptr) return rejected(Outcome::kNotFound);
     CommandResult result{.topic = topic->id};
-    if (topic->version != command.expect_version) {
+    if (topic->version != command.expect_version || record_of(data, *topic).record != nullptr) {
         result.outcome = Outcome::kStaleVersion;
     } else {
-        data.group_index.remove_partition(*topic);
-        delete_remote_log(data, topic->id, index);
-        data.topic_ids.erase(topic->name);
-        data.topics.erase(command.topic);
+        erase_partition(data, index, *topic);
     }
     return result;
 }
@@ -161,6 +189,8 @@ CommandResult apply_body(ClusterData& data, Index index, const DropSegments& com
         result.outcome = Outcome::kWrongState;
         return result;
     }
+    if (is_cleanup_stale(data, *topic, command.config_version))
+        return rejected(Outcome::kStaleVersion);
     const Offset local_start = topic->first().base;
     auto& segments = topic->segments;
     segments.erase(segments.begin(), segments.lower_bound(command.first_kept));
@@ -187,6 +217,8 @@ CommandResult apply_body(ClusterData& data, Index index, const TrimTopics& comma
         Topic* topic = find_topic(data, trim.topic);
         if (topic == nullptr) {
             result.items.push_back(Outcome::kNotFound);
+        } else if (is_cleanup_stale(data, *topic, trim.config_version)) {
+            result.items.push_back(Outcome::kStaleVersion);
         } else if (trim.log_start > offset_limit(*topic)) {
             result.items.push_back(Outcome::kOutOfRange);
         } else {
@@ -214,6 +246,8 @@ CommandResult apply_body(ClusterData& data, Index index, const SetCompacted& com
     if (topic->is_companion() || !companion->is_companion()) return rejected(Outcome::kInvalid);
     if (topic->compacted.companion != command.expect_companion)
         return rejected(Outcome::kStaleEpoch);
+    if (is_cleanup_stale(data, *topic, command.config_version))
+        return rejected(Outcome::kStaleVersion);
     if (!can_begin(*topic, next) || next.end < topic->compacted.end)
         return rejected(Outcome::kOutOfRange);
     std::uint64_t sealed = 0;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "walrus/cluster/metadata/share_state.h"
+#include "walrus/cluster/metadata/topics/topic_lookup.h"
 
 namespace walrus::cluster {
 namespace {
@@ -10,6 +11,11 @@ namespace {
 constexpr std::size_t kRetentionChecksPerTick = 4'000;
 // A proposal that has not been applied by then is left to the next pass.
 constexpr std::uint64_t kDropTimeoutTicks = 20;
+
+// No reader needs the segments before this offset, so they are dropped whatever the config says.
+Offset first_needed_offset(const Topic& partition) {
+    return std::max(partition.log_start_offset(), partition.compacted.end);
+}
 
 }  // namespace
 
@@ -50,17 +56,28 @@ void RetentionPlanner::resume_pass(Output& out) {
                                                   : std::nullopt);
         if (!first_kept) return;
         const bool has_empty = empty_in_pass_.erase(partition.id) > 0;
-        if (has_empty || *first_kept > partition.first().number)
+        if (has_empty || (*first_kept > partition.first().number &&
+                          (partition.first().end() <= first_needed_offset(partition) ||
+                           may_clean_up(state_.data(), partition))))
             propose(partition, *first_kept, out);
     }
     next_.reset();
 }
 
 void RetentionPlanner::propose(const Topic& partition, SegmentNumber goal, Output& out) {
+    const Offset needed = first_needed_offset(partition);
+    const bool may_expire = may_clean_up(state_.data(), partition);
     auto kept = partition.segments.begin();
-    for (std::size_t i = 0; i < kMaxSegmentsPerProposal && kept->first < goal; ++i) ++kept;
+    for (std::size_t i = 0; i < kMaxSegmentsPerProposal && kept->first < goal; ++i) {
+        if (may_expire || kept->second.end() <= needed)
+            ++kept;
+        else
+            goal = kept->first;
+    }
     proposed_[partition.id] = {goal, kept->first, partition.version, ticks_};
-    out.proposals.emplace_back(DropSegments{partition.id, kept->first});
+    const bool expires = kept != partition.segments.begin() && kept->second.base > needed;
+    out.proposals.emplace_back(DropSegments{partition.id, kept->first,
+                                            expires ? cleanup_condition(state_, partition) : 0});
 }
 
 void RetentionPlanner::update(TopicId id, Output& out) {

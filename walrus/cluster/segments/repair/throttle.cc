@@ -6,6 +6,7 @@
 #include "walrus/base/text.h"
 #include "walrus/base/wire.h"
 #include "walrus/cluster/metadata/partial_state.h"
+#include "walrus/cluster/metadata/topics/partition_config.h"
 
 namespace walrus::cluster {
 namespace {
@@ -40,11 +41,10 @@ const Topic& configured_partition(const ClusterState& state, const Topic& partit
 }
 
 std::string_view throttled_replicas(const Topic& partition, ThrottleSide side) {
-    static const std::string kLeaders = "leader.replication.throttled.replicas";
-    static const std::string kFollowers = "follower.replication.throttled.replicas";
-    const auto& settings = partition.config.settings;
-    const auto found = settings.find(side == ThrottleSide::kLeader ? kLeaders : kFollowers);
-    return found == settings.end() ? std::string_view() : std::string_view(found->second);
+    return stored_value(partition.config, side == ThrottleSide::kLeader
+                                              ? "leader.replication.throttled.replicas"
+                                              : "follower.replication.throttled.replicas")
+        .value_or("");
 }
 
 }  // namespace

@@ -1,8 +1,8 @@
-#include "walrus/broker/topics/topic_names.h"
+#include "walrus/cluster/metadata/topics/partition_names.h"
 
 #include <charconv>
 
-namespace walrus::broker {
+namespace walrus::cluster {
 
 std::string cluster_topic_name(std::string_view topic, std::int32_t partition) {
     std::string name(topic);
@@ -23,4 +23,4 @@ std::optional<PartitionName> parse_cluster_topic(std::string_view name) {
     return found;
 }
 
-}  // namespace walrus::broker
+}  // namespace walrus::cluster

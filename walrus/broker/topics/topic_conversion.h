@@ -1,0 +1,27 @@
+// The config that a topic gets with its record, after an upgrade or a restore.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "walrus/broker/topics/cluster_configs.h"
+#include "walrus/cluster/metadata/cluster_state.h"
+
+namespace walrus::broker {
+
+// Returns the value of the config `name` that keeps every record which one of `values` keeps.  For
+// a config that does not affect that, it is the first value.  Returns nothing for cleanup policies
+// that have nothing in common.  `values` must not be empty.
+std::optional<std::string> safest_value(std::string_view name,
+                                        const std::vector<std::string>& values);
+
+// Returns one config for the topic whose partition 0 is `first`.  Where the partitions differ, it
+// has the safest value and lists a conflict.  A value that differs from `defaults`, which are those
+// of the cluster, becomes the topic's own.  So no partition deletes more than it did before.
+Result<cluster::ConfigChange> converted_config(const ClusterConfigs& broker_configs,
+                                               const cluster::ClusterData& data,
+                                               const cluster::Topic& first,
+                                               const std::string& defaults);
+
+}  // namespace walrus::broker

@@ -1,0 +1,181 @@
+#include "walrus/broker/topics/topic_requests.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "walrus/broker/topics/reassignments.h"
+#include "walrus/broker/topics/remote_configs.h"
+#include "walrus/broker/topics/start_offsets.h"
+#include "walrus/broker/topics/topic_config_table.h"
+#include "walrus/cluster/metadata/leader_rotation.h"
+#include "walrus/cluster/metadata/segment_list.h"
+#include "walrus/cluster/metadata/topics/partition_config.h"
+
+namespace walrus::broker {
+namespace {
+
+std::uint32_t usable_brokers(const Core& core) {
+    const auto counts = [](const auto& entry) {
+        return entry.second.state == cluster::NodeState::kLive ||
+               entry.second.state == cluster::NodeState::kDown;
+    };
+    return static_cast<std::uint32_t>(std::ranges::count_if(core.state().data().nodes, counts));
+}
+
+Status check_partition_limit(const cluster::ClusterData& data, std::string_view topic,
+                             std::size_t added) {
+    const std::size_t present = data.topics.size() + data.reserved_partitions;
+    const std::size_t limit = cluster::max_partitions(data);
+    if (present + added <= limit) return {};
+    return Error{
+        Errc::kResourceExhausted,
+        fmt::format("cannot add {} partitions to topic '{}': the cluster has {} of at most "
+                    "{} partitions; delete topics first",
+                    added, topic, present, limit)};
+}
+
+// A broker of an earlier release would ignore the config.
+Status check_rotation(const cluster::ClusterState& state, const cluster::TopicConfig& config) {
+    if (state.cluster_version() >= cluster::kClusterVersion5 ||
+        cluster::leader_rotation(config) == cluster::LeaderRotation::kCluster)
+        return {};
+    return Error{Errc::kInvalidArgument,
+                 "config walrus.leader.rotation: this value requires cluster version 5; finish the "
+                 "rolling upgrade"};
+}
+
+// A new topic must not start with the records of an earlier one.  Without a record, the topic would
+// also show the orphans that follow its last partition.
+Status check_orphans(const cluster::ClusterState& state, const TopicSpec& spec) {
+    const std::vector<cluster::TopicId> orphans =
+        cluster::partitions_named(state.data(), spec.name);
+    const bool has_records = state.cluster_version() >= cluster::kClusterVersion7;
+    if (orphans.empty() || orphans.front() != 0 ||
+        !cluster::has_sealed_records(state.data(), orphans,
+                                     has_records ? spec.partitions : orphans.size()))
+        return {};
+    return Error{
+        Errc::kInvalidArgument,
+        fmt::format("cannot create topic '{}': orphaned partitions of an earlier topic with this "
+                    "name still have records; `walrus-cli doctor` shows how to read or delete them",
+                    spec.name)};
+}
+
+Result<cluster::TopicGrowth> plan_growth(const Core& core, const cluster::TopicConfig& config,
+                                         std::uint32_t partition_count,
+                                         const std::vector<std::vector<BrokerId>>& assignments) {
+    cluster::TopicGrowth growth{.partition_count = partition_count};
+    for (const std::vector<BrokerId>& brokers : assignments) {
+        if (brokers.size() != config.replication_factor)
+            return Error{Errc::kInvalidArgument,
+                         fmt::format("cannot assign a new partition to {} brokers: the topic's "
+                                     "replication factor is {}",
+                                     brokers.size(), config.replication_factor)};
+        auto assigned = assigned_to(core, config, brokers);
+        if (!assigned) return assigned.error();
+        growth.assignments.push_back(std::move(assigned->assigned));
+    }
+    return growth;
+}
+
+Result<cluster::ConfigChange> plan_configs(const Core& core, const cluster::Topic& first,
+                                           const std::vector<ConfigEntry>& entries) {
+    const auto config = core.configs.changed(first.config, entries);
+    if (!config) return config.error();
+    WALRUS_RETURN_IF_ERROR(check_rotation(core.state(), *config));
+    WALRUS_RETURN_IF_ERROR(check_remote_configs(core, &first.config, *config));
+    const std::uint32_t factor = config->replication_factor;
+    if (factor > first.config.replication_factor && factor > usable_brokers(core))
+        return Error{
+            Errc::kInvalidArgument,
+            fmt::format(
+                "cannot change topic '{}' to replication factor {}: the cluster has {} brokers",
+                first.name, factor, usable_brokers(core))};
+    cluster::ConfigChange change{.config = *config};
+    if (const cluster::TopicRecord* const record =
+            cluster::find_record(core.state().data(), first.name))
+        change.conflicts = record->conflicts;
+    for (const ConfigEntry& entry : entries) {
+        std::erase(change.conflicts, entry.name);
+        if (entry.name == kReplicationConfig && !entry.is_default)
+            change.replication = cluster::ReplicationChange::kFactor;
+        if (entry.name == "min.insync.replicas" || entry.name == "walrus.ack.quorum")
+            change.replication = std::max(change.replication, cluster::ReplicationChange::kQuorums);
+    }
+    return change;
+}
+
+}  // namespace
+
+Result<cluster::AddTopic> plan_creation(const Core& core, TopicSpec spec,
+                                        const std::string& defaults) {
+    const cluster::ClusterState& state = core.state();
+    WALRUS_RETURN_IF_ERROR(check_topic_name(spec.name));
+    if (spec.partitions == 0 || spec.partitions > core.options.max_partitions)
+        return Error{
+            Errc::kInvalidArgument,
+            fmt::format("cannot create topic '{}' with {} partitions: the number must be 1 to {}",
+                        spec.name, spec.partitions, core.options.max_partitions)};
+    WALRUS_RETURN_IF_ERROR(check_partition_limit(state.data(), spec.name, spec.partitions));
+    WALRUS_RETURN_IF_ERROR(check_orphans(state, spec));
+    auto start_offsets = take_start_offsets(spec, state);
+    if (!start_offsets) return start_offsets.error();
+    if (!spec.assignments.empty())
+        spec.replication_factor = static_cast<std::uint32_t>(spec.assignments.front().size());
+
+    auto config = core.configs.with_defaults(defaults).of_new_topic(
+        spec.replication_factor, usable_brokers(core), spec.configs);
+    if (!config) return config.error();
+    if (state.cluster_version() >= cluster::kClusterVersion7)
+        config->settings[cluster::kDefaultsSetting] = defaults;
+    WALRUS_RETURN_IF_ERROR(check_rotation(state, *config));
+    WALRUS_RETURN_IF_ERROR(check_remote_configs(core, nullptr, *config));
+    enable_default_timestamp_limit(*config);
+    if (state.cluster_version() >= cluster::kClusterVersion5)
+        core.configs.set_default_rotation(*config, spec.is_text_topic);
+
+    auto growth = plan_growth(core, *config, spec.partitions, spec.assignments);
+    if (!growth) return growth.error();
+    growth->start_offsets = *std::move(start_offsets);
+    return cluster::AddTopic{.name = spec.name,
+                             .config = *std::move(config),
+                             .growth = *std::move(growth),
+                             .max_topics = core.options.max_topics};
+}
+
+Result<cluster::AlterTopic> plan_change(const Core& core, const cluster::Topic& first,
+                                        std::uint32_t partition_count, const TopicChange& change) {
+    cluster::AlterTopic command{first.id, first.version, partition_count};
+    const std::vector<ConfigEntry> entries =
+        change.derive_configs ? change.derive_configs() : change.configs;
+    if (!entries.empty()) {
+        auto configs = plan_configs(core, first, entries);
+        if (!configs) return configs.error();
+        command.change = *std::move(configs);
+    }
+    if (change.partitions == 0) return command;
+    if (change.partitions <= partition_count)
+        return Error{
+            Errc::kInvalidArgument,
+            fmt::format("topic '{}' already has {} partitions; the number can only be increased",
+                        first.name, partition_count)};
+    if (change.partitions > core.options.max_partitions)
+        return Error{Errc::kInvalidArgument,
+                     fmt::format("topic '{}' can have at most {} partitions", first.name,
+                                 core.options.max_partitions)};
+    const std::uint32_t added = change.partitions - partition_count;
+    if (change.assignments.size() > added)
+        return Error{Errc::kInvalidArgument,
+                     fmt::format("cannot assign {} new partitions of topic '{}': another request "
+                                 "has grown it to {} partitions",
+                                 change.assignments.size(), first.name, partition_count)};
+    WALRUS_RETURN_IF_ERROR(check_partition_limit(core.state().data(), first.name, added));
+    auto growth = plan_growth(core, command.change ? command.change->config : first.config,
+                              change.partitions, change.assignments);
+    if (!growth) return growth.error();
+    command.growth = *std::move(growth);
+    return command;
+}
+
+}  // namespace walrus::broker

@@ -1,0 +1,163 @@
+#include "walrus/broker/topics/topic_updater.h"
+
+#include <fmt/format.h>
+
+#include "walrus/base/log.h"
+#include "walrus/broker/topics/legacy_topics.h"
+#include "walrus/broker/topics/topic_conversion.h"
+#include "walrus/broker/topics/topic_defaults.h"
+#include "walrus/cluster/metadata/topics/partition_config.h"
+
+namespace walrus::broker {
+namespace {
+
+constexpr std::uint64_t kUpdaterCheckMs = 1'000;
+constexpr std::uint64_t kUpdaterRetryMs = 50;
+constexpr std::size_t kUpdaterStepTopics = 1'000;
+constexpr std::size_t kUpdaterStepCommands = 32;
+
+}  // namespace
+
+// The timer notices what has no notification here, such as the removal of a broker.
+void TopicUpdater::start() {
+    if (core_.member == nullptr) return;
+    advance();
+    core_.later([this] { start(); }, kUpdaterCheckMs);
+}
+
+void TopicUpdater::update(const cluster::Topic& first) {
+    needs_pass_ = needs_pass_ || is_outdated(first);
+}
+
+void TopicUpdater::metadata_applied() {
+    if (core_.member == nullptr) return;
+    if (!is_announced_ || core_.state().data().notes.contains(cluster::kDefaultsPendingNote))
+        advance();
+}
+
+std::string TopicUpdater::defaults() const {
+    AnnouncedDefaults announced = announced_defaults(core_.state());
+    announced[core_.self()] = own_;
+    return agreed_defaults(core_.state().note(kTopicDefaultsNote).text, announced);
+}
+
+void TopicUpdater::advance() {
+    if (core_.member == nullptr || in_flight_ > 0) return;
+    const cluster::ClusterState& state = core_.state();
+    const bool has_records = state.cluster_version() >= cluster::kClusterVersion7;
+    if (has_records) {
+        const std::string name = topic_defaults_note(core_.self());
+        const cluster::KeptNote& announced = state.note(name);
+        is_announced_ = announced.text == own_;
+        if (!is_announced_)
+            return propose(cluster::SetNotes{
+                {{name, own_, announced.version}, {cluster::kDefaultsPendingNote, "1"}}});
+    }
+    if (core_.member->controller() != core_.self() || (has_records && !settle_defaults())) return;
+    const cluster::Index pending = state.note(cluster::kDefaultsPendingNote).version;
+    if (!pass_ && (std::exchange(needs_pass_, false) || pending != 0))
+        pass_ = Pass{.pending_version = pending};
+    if (pass_) continue_pass();
+}
+
+bool TopicUpdater::settle_defaults() {
+    const cluster::ClusterState& state = core_.state();
+    const cluster::KeptNote& current = state.note(kTopicDefaultsNote);
+    const auto is_awaited = [&](const auto& entry) {
+        return entry.second.state == cluster::NodeState::kLive &&
+               state.note(topic_defaults_note(entry.first)).text.empty();
+    };
+    if (current.text.empty() && std::ranges::any_of(state.data().nodes, is_awaited)) return false;
+    const std::string agreed = defaults();
+    if (agreed == current.text) return true;
+    // Every announcement writes the pending entry, so this command cannot miss one.
+    propose(cluster::SetNotes{
+        {{kTopicDefaultsNote, agreed, current.version},
+         {cluster::kDefaultsPendingNote, "1", state.note(cluster::kDefaultsPendingNote).version}}});
+    return false;
+}
+
+void TopicUpdater::continue_pass() {
+    const auto& ids = core_.state().data().topic_ids;
+    auto at = ids.lower_bound(pass_->next);
+    std::vector<cluster::CommandBody> commands;
+    for (std::size_t i = 0;
+         at != ids.end() && i < kUpdaterStepTopics && commands.size() < kUpdaterStepCommands; ++i) {
+        if (const std::size_t slash = at->first.find('/'); slash != std::string::npos) {
+            at = ids.lower_bound(at->first.substr(0, slash) + '0');  // '0' follows '/'.
+            continue;
+        }
+        const cluster::Topic& first = *core_.topic((at++)->second);
+        if (!is_outdated(first)) continue;
+        if (auto command = command_for(first))
+            commands.push_back(*std::move(command));
+        else
+            log(LogLevel::kWarn, fmt::format("cannot apply the topic defaults to topic '{}': {}; "
+                                             "correct its config with `walrus-cli topics alter`",
+                                             first.name, command.error().message));
+    }
+    needs_pass_ = needs_pass_ || !commands.empty();  // The next pass verifies the outcome.
+    if (at != ids.end()) {
+        pass_->next = at->first;
+    } else {
+        if (!needs_pass_ && pass_->pending_version != 0)
+            commands.emplace_back(
+                cluster::SetNotes{{{cluster::kDefaultsPendingNote, "", pass_->pending_version}}});
+        pass_.reset();
+    }
+    ++in_flight_;
+    for (cluster::CommandBody& command : commands) propose(std::move(command));
+    core_.later([this] { end_step(); }, 1);
+}
+
+bool TopicUpdater::is_outdated(const cluster::Topic& first) const {
+    const cluster::ClusterState& state = core_.state();
+    if (const cluster::TopicRecord* const record = cluster::find_record(state.data(), first.name))
+        return !record->is_deleting &&
+               cluster::stored_value(first.config, cluster::kDefaultsSetting) !=
+                   state.note(kTopicDefaultsNote).text;
+    if (pending_change(first.config)) return false;
+    if (state.cluster_version() >= cluster::kClusterVersion7) return true;
+    // The topic would still delete by age or size after the default policy has become "compact".
+    const cluster::Retention& limits = first.config.retention;
+    return limits != cluster::Retention{.reclaim_read = limits.reclaim_read} &&
+           !core_.configs.allows_deletion(first.config);
+}
+
+Result<cluster::CommandBody> TopicUpdater::command_for(const cluster::Topic& first) const {
+    const cluster::ClusterState& state = core_.state();
+    if (state.cluster_version() < cluster::kClusterVersion7) {
+        const auto config = core_.configs.changed(first.config, {});
+        if (!config) return config.error();
+        return legacy_alter(core_, first, cluster::ConfigChange{*config}, 0);
+    }
+    const std::string& current = state.note(kTopicDefaultsNote).text;
+    const cluster::TopicRecord* const record = cluster::find_record(state.data(), first.name);
+    if (record == nullptr) {
+        auto change = converted_config(core_.configs, state.data(), first, current);
+        if (!change) return change.error();
+        return cluster::CommandBody(
+            cluster::ConvertTopic{first.id, state.applied_index(), *std::move(change)});
+    }
+    const auto config = core_.configs.inheriting(first.config, current);
+    if (!config) return config.error();
+    cluster::ConfigChange change{.config = *config, .conflicts = record->conflicts};
+    for (const char* name : {"min.insync.replicas", "walrus.ack.quorum"})
+        if (cluster::stored_value(*config, name) != cluster::stored_value(first.config, name))
+            change.replication = cluster::ReplicationChange::kQuorums;
+    return cluster::CommandBody(
+        cluster::AlterTopic{first.id, first.version, record->partition_count, std::move(change)});
+}
+
+void TopicUpdater::propose(cluster::CommandBody command) {
+    ++in_flight_;
+    core_.member->propose(std::move(command), [this](const Result<cluster::CommandResult>& result) {
+        core_.later([this] { end_step(); }, result && result->applied() ? 0 : kUpdaterRetryMs);
+    });
+}
+
+void TopicUpdater::end_step() {
+    if (--in_flight_ == 0) advance();
+}
+
+}  // namespace walrus::broker

@@ -1,0 +1,43 @@
+// How the config of a partition follows from that of its topic.
+//
+// The replication of a partition is its own: the replication factor, the quorums, the assigned
+// brokers and a running reassignment.  Everything else is the same in all partitions of a topic.
+#pragma once
+
+#include <optional>
+#include <string_view>
+
+#include "walrus/cluster/metadata/topics/topic_record.h"
+
+namespace walrus::cluster {
+
+// These are keys of TopicConfig::settings.
+inline constexpr const char* kReplicationFactorSetting = "walrus.replication.factor";
+// The topic defaults that are in force, as ";NAME=VALUE;NAME=VALUE;".  Every topic with a record
+// has this setting, so that all brokers read the same values from its config.
+inline constexpr const char* kDefaultsSetting = "/defaults";
+// The partition's min_ack from before a recovery.
+inline constexpr const char* kOriginalMinInSyncSetting = "/min-in-sync";
+
+// Returns the value of a config in a text that has the form of kDefaultsSetting.
+std::optional<std::string_view> default_in(std::string_view defaults, std::string_view name);
+// Returns the value that the topic sets, or else the one in its kDefaultsSetting.
+std::optional<std::string_view> stored_value(const TopicConfig& config, std::string_view name);
+
+// Returns `config` with the replication of `partition`.
+TopicConfig with_replication_of(TopicConfig config, const TopicConfig& partition);
+// Returns the part of a partition's config that belongs to its topic.
+TopicConfig topic_part(const TopicConfig& config);
+// Sets both quorums from the replication factor and the stored values.
+void derive_quorums(TopicConfig& config);
+
+// Returns the config of a partition that has `current`, after partition 0 has changed to `first`.
+TopicConfig followed_config(const TopicConfig& first, const TopicConfig& current,
+                            ReplicationChange change);
+// Returns the config of a partition that `growth` adds to a topic whose partition 0 has `first`.
+TopicConfig new_partition_config(TopicConfig first, const TopicGrowth& growth, std::uint32_t index);
+
+// Returns true if retention and compaction delete the same records under both configs.
+bool has_same_cleanup(const TopicConfig& a, const TopicConfig& b);
+
+}  // namespace walrus::cluster
