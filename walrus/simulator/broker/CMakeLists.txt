@@ -5,7 +5,7 @@ add_library(walrus_broker_simulator STATIC EXCLUDE_FROM_ALL
   partition_reader.cc partition_writer.cc checkers/record_checker.cc
   checkers/transaction_checker.cc transaction_workload.cc transactional_producer.cc
   checkers/expiry_checker.cc expiry_workload.cc gray_failure.cc progress_workload.cc uplink.cc
-  checkers/bucket_checker.cc queue_workload.cc)
+  checkers/bucket_checker.cc queue_workload.cc topic_operator.cc)
 walrus_target(walrus_broker_simulator COLD)
 target_link_libraries(walrus_broker_simulator PUBLIC walrus::broker walrus::testing fmt::fmt)
 

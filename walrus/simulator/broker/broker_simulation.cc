@@ -10,6 +10,7 @@
 #include "walrus/simulator/broker/gray_failure.h"
 #include "walrus/simulator/broker/group_workload.h"
 #include "walrus/simulator/broker/queue_workload.h"
+#include "walrus/simulator/broker/topic_operator.h"
 #include "walrus/simulator/broker/transaction_workload.h"
 
 namespace walrus::broker_sim {
@@ -135,6 +136,7 @@ SimulationOptions options_for_seed(std::uint64_t seed) {
         options.workload = WorkloadKind::kQueue;
         options.first_cluster_version = 0;
     }
+    options.has_topic_operator = random.chance(1, 3);
     return options;
 }
 
@@ -148,6 +150,7 @@ SimulationResult simulate(const SimulationOptions& options) {
     if (options.has_object_store) use_object_store(settings, bucket.emplace(context), context);
     SimulationResult result;
     std::unique_ptr<Workload> workload;  // Brokers complete its requests when they are destroyed.
+    std::optional<TopicOperator> topic_operator;
     BrokerCluster cluster(context, options.brokers, settings, bucket ? &*bucket : nullptr);
     const bool is_formed = cluster.form();
     if (is_formed && options.gray_failure) {
@@ -160,6 +163,7 @@ SimulationResult simulate(const SimulationOptions& options) {
         });
     } else if (is_formed) {
         workload = start_workload(options.workload, cluster);
+        if (options.has_topic_operator && !bucket) topic_operator.emplace(cluster);
         FaultInjector faults(cluster, {.seed = options.seed,
                                        .duration_ms = kFaultPeriodMs,
                                        .mean_interval_ms = options.mean_fault_interval_ms,
@@ -170,6 +174,7 @@ SimulationResult simulate(const SimulationOptions& options) {
         if (bucket) bucket->end_faults();
         await_progress(context, [&] { return faults.repair(); });
         context.trace("the cluster is healthy again");
+        if (topic_operator) await_progress(context, [&] { return topic_operator->finish(); });
         await_progress(context, [&] { return workload->finish(); });
         await_progress(context, [&] { return compare_states(cluster); });
         if (bucket) await_progress(context, [&] { return bucket->finish(cluster); });

@@ -40,6 +40,7 @@ struct SimulationOptions {
     bool is_sharded = false;  // Each broker has three event loops and up to three further shards.
     // The brokers share a bucket.  It needs a workload of transactions or of compaction.
     bool has_object_store = false;
+    bool has_topic_operator = false;  // A TopicOperator works beside the workload.
     // The build with which all brokers start.  If it is not the newest, they are upgraded and
     // rolled back during the run.  0 stands for the newest build.
     std::uint32_t first_cluster_version = 0;

@@ -218,6 +218,7 @@ TEST_F(SimBroker, BrokersKeepTheirInvariantsUnderEveryFault) {
                                          "transactional ids expired",
                                          "queue records confirmed",
                                          "dead letters",
+                                         "topic operations accepted",
                                          "checkpoints restored",
                                          "partitions with remote history",
                                          "rollbacks accepted",

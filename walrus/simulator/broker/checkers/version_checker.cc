@@ -21,12 +21,13 @@ constexpr std::uint8_t kChannels = 4;
 constexpr char kRaftCodec = 1;
 constexpr std::size_t kRaftMessages = 12;
 constexpr char kSegmentCodec = 2;
-constexpr std::array<std::size_t, 4> kSegmentMessages = {13, 13, 14, 15};  // From version 1 on.
+constexpr std::array<std::size_t, 6> kSegmentMessages = {13, 13, 14,
+                                                         15, 16, 16};  // From version 1 on.
 constexpr std::size_t kCallHeaderBytes = 9;  // The kind, which is 0 for a request, and the id.
 constexpr char kCallCodec = 1;
-constexpr std::array<char, 5> kCalls = {4, 4, 4, 5, 6};
+constexpr std::array<char, 6> kCalls = {4, 4, 4, 5, 6, 8};
 constexpr char kCommandCodec = 4;
-constexpr std::array<std::size_t, 5> kCommands = {21, 21, 22, 22, 22};
+constexpr std::array<std::size_t, 6> kCommands = {21, 21, 22, 22, 22, 27};
 constexpr char kSnapshotCodec = 4;
 constexpr std::array<std::string_view, 7> kEntryPrefixes = {
     "cluster/version", "cluster/transactions", "cluster/id", "group/", "transaction/",
@@ -69,12 +70,12 @@ bool VersionChecker::check_state(BrokerHost& host) {
 
 void VersionChecker::check_frame(BrokerHost& sender, std::uint8_t channel, std::string_view frame) {
     cluster_version_ = std::max(cluster_version_, sender.member().state().cluster_version());
-    if (cluster_version_ >= cluster::kClusterVersion6 || frame.empty()) return;
+    if (cluster_version_ >= cluster::kClusterVersion7 || frame.empty()) return;
     context_.count("frames checked for an older release");
     if (channel >= released::kChannels)
         reject(sender, fmt::format("a frame on channel {}", channel));
     if (channel == released::kRaftChannel) reject(sender, too_new_in_raft_frame(frame));
-    if (channel == released::kSegmentsChannel && cluster_version_ < cluster::kClusterVersion5)
+    if (channel == released::kSegmentsChannel)
         reject(sender, too_new_in_segment_frame(
                            frame, released::kSegmentMessages.at(cluster_version_ - 1)));
     if (channel == released::kCallsChannel)
