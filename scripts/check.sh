@@ -31,7 +31,7 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 # The release from which a running cluster must upgrade one broker at a time.
-previous_release=6107429
+previous_release=3a9baba
 
 rules=(layers tidy lint self-tests format)
 steps=("${rules[@]}" gate spec)

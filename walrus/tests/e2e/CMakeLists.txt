@@ -85,6 +85,7 @@ set(programs
   ../upgrade/released_version5_test
   ../upgrade/released_version6_test
   ../upgrade/rolling_upgrade_test
+  ../upgrade/torn_topics_test
 )
 # These tests make the event loops work together, so scripts/check.sh also runs them with TSan.
 set(threaded_programs client_tls_test cluster_test data_directories_test event_loops_test

@@ -19,6 +19,7 @@ from confluent_kafka import (OFFSET_BEGINNING, Consumer, KafkaError, KafkaExcept
 from lib.filling import FULL_PARTITIONS, fill_with_segments
 from lib.kafka_wire import Wire
 from lib.one_and_three import SMALL, start_cluster
+from lib.partition_requests import alter_configs, describe_configs
 from lib.ports import free_port
 from lib.waiting import until
 from lib.walrusd_process import PATIENCE_S, Walrusd
@@ -30,18 +31,21 @@ SKIPPED = 77
 
 
 class Clients:
-    """An idempotent producer, a transactional producer, a consumer group and a readiness probe."""
+    """An idempotent producer, a transactional producer, a consumer group, a readiness probe, and
+    an operator who creates and alters topics through old and new brokers."""
 
     def __init__(self, servers):
         self.servers = servers
         self.config = {"bootstrap.servers": ",".join(server.kafka for server in servers),
                        "log_level": 0}
         self.acknowledged, self.committed, self.consumed = set(), set(), set()
+        self.retentions = {}  # The acknowledged retention.ms of each of the operator's topics.
         self.errors = []
         self.restarting = None
         self.stopping = threading.Event()
         self.threads = [threading.Thread(target=self.record_failure, args=(client,), daemon=True)
-                        for client in (self.produce, self.transact, self.consume, self.probe)]
+                        for client in (self.produce, self.transact, self.consume, self.probe,
+                                       self.operate)]
         for thread in self.threads:
             thread.start()
 
@@ -99,6 +103,24 @@ class Clients:
                 # While a controller stops, the others elect its successor for a moment.
                 if restarting is None and self.restarting is None:
                     self.errors.append(f"{server.admin} is not ready")
+
+    def operate(self):
+        def ask(number, request):
+            """Returns the error code, or None if the broker is restarting."""
+            try:
+                with Wire(self.servers[number % 3].kafka) as client:
+                    return request(client)
+            except (OSError, AssertionError, TypeError):
+                return None
+
+        number = 0
+        while not self.stopping.wait(0.2):
+            number += 1
+            topic, retention = f"managed-{number}", str(10**9 + number)
+            if (ask(number, lambda client: client.create_topic(topic, 3)[0]) == 0 and
+                    ask(number // 3, lambda client: alter_configs(
+                        client, topic, {"retention.ms": retention})) == 0):
+                self.retentions[topic] = retention
 
     def counts(self):
         return [len(self.acknowledged), len(self.committed), len(self.consumed)]
@@ -194,6 +216,11 @@ class RollingUpgrade(unittest.TestCase):
                          sorted(self.clients.acknowledged))
         until("every committed transaction", lambda:
               sorted(read_all(bootstrap, "payments", 2)) == sorted(self.clients.committed))
+        self.assertTrue(self.clients.retentions)
+        with Wire(self.servers[0].kafka) as client:
+            for topic, retention in self.clients.retentions.items():
+                until(f"all partitions of {topic}", lambda: client.leader(topic, 2))
+                self.assertEqual(describe_configs(client, topic)["retention.ms"][0], retention)
 
     def test_the_cluster_version_rises_after_the_last_broker_and_ends_rollbacks(self):
         first = self.servers[0]
@@ -207,6 +234,8 @@ class RollingUpgrade(unittest.TestCase):
             version(server)["state"] == "current" for server in self.servers))
         self.clients.make_progress()
         self.assert_nothing_was_lost()
+        torn = {each["topic"] for each in json.loads(first.get("/v1/topic-warnings"))["warnings"]}
+        self.assertEqual(torn & set(self.clients.retentions), set())
 
         peer = json.loads(first.get("/v1/nodes"))["nodes"][0]["peer_address"]
         with self.assertRaisesRegex(AssertionError, "requires version"):
