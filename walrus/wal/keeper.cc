@@ -13,6 +13,8 @@ constexpr std::uint64_t kSettleMs = 100;
 constexpr std::uint64_t kIdleMs = 50;
 // A log that was just opened is there for those who opened it; files are sorted for reading later.
 constexpr std::uint64_t kSortMixedAfterMs = 10'000;
+// A request for space lasts this long, so that the other logs on the disk wake up and see it.
+constexpr std::uint64_t kSpaceRequestMs = 2'500;
 
 }  // namespace
 
@@ -49,7 +51,9 @@ void Keeper::run() {
     };
     const auto file_due = [&] {
         const bool early = now_ms() < settled_ms && !writer_.file_supply().is_awaited();
-        return !early && writer_.file_supply().wants_file(refused ? 0 : options_.prepared_files);
+        const bool is_on_demand = refused || is_space_requested();
+        return !early &&
+               writer_.file_supply().wants_file(is_on_demand ? 0 : options_.prepared_files);
     };
     std::uint64_t shrink_ms = 0;  // The next piece of surplus spares goes then.
     next_sort_ms_ = now_ms() + options_.retention_interval_ms;
@@ -63,7 +67,12 @@ void Keeper::run() {
         } else if (fill_due()) {
             writer_.fill_chunk(lock);
         } else if (file_due() && !pacer.delays_appends()) {
+            const bool is_awaited = writer_.file_supply().is_awaited();
             refused = !writer_.file_supply().prepare(lock).has_value();
+            // The waiting append needs a moment to enter the file.
+            if (is_awaited && !refused) next_release_ms_ = now_ms() + kSpaceRequestMs;
+        } else if (is_release_due()) {
+            release_empty_files(lock);
         } else if (chores_.has_index_to_store()) {
             chores_.store_left_indexes(lock);
         } else if (files_.has_surplus() && now_ms() >= shrink_ms) {
@@ -102,16 +111,37 @@ void Keeper::shrink_surplus(MutexLock& lock) {
         log(LogLevel::kWarn, "cannot delete spare WAL files: " + shrunk.error().to_string());
 }
 
+bool Keeper::is_space_requested() const {
+    return options_.space_pressure != nullptr &&
+           now_ms() < options_.space_pressure->release_until_ms;
+}
+
+bool Keeper::is_release_due() const {
+    return is_space_requested() && now_ms() >= next_release_ms_ && writer_.state() &&
+           (writer_.file_supply().is_next_ready() || files_.has_spares());
+}
+
+void Keeper::release_empty_files(MutexLock& lock) {
+    const Status released = writer_.file_supply().release_empty_files(lock);
+    if (released) return;
+    next_release_ms_ = now_ms() + kSpaceRequestMs;
+    log(LogLevel::kWarn, "cannot delete empty WAL files: " + released.error().to_string());
+}
+
 bool Keeper::keep_sorting(MutexLock& lock) {
     const auto now_ns = [&] { return options_.clock->monotonic_ns(); };
     const std::uint64_t began_ns = now_ns();
-    const bool space_only = began_ns / 1'000'000 < sort_mixed_from_ms_;
-    const bool busy = writer_.staging().end() != sort_seen_end_;
+    SpacePressure* const pressure = options_.space_pressure;
+    const bool is_full = pressure != nullptr && pressure->is_full;
+    const bool space_only = is_full || began_ns / 1'000'000 < sort_mixed_from_ms_;
+    const bool busy = !is_full && writer_.staging().end() != sort_seen_end_;
     sort_seen_end_ = writer_.staging().end();
     lock.unlock();
     const std::uint64_t share = busy ? options_.sort_percent : 100;
     const Result<bool> more = share > 0 ? chores_.try_sorting(space_only) : false;
     lock.lock();
+    const bool needs_space = more ? *more && is_full : more.error().code == Errc::kNoSpace;
+    if (pressure != nullptr && needs_space) pressure->release_until_ms = now_ms() + kSpaceRequestMs;
     const std::uint64_t took_ns = now_ns() - began_ns;
     std::uint64_t rest_ms = options_.retention_interval_ms;
     if (more && *more) rest_ms = busy ? (100 - share) * took_ns / share / 1'000'000 + 1 : 0;

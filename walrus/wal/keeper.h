@@ -45,6 +45,11 @@ private:
     void shrink_surplus(MutexLock& lock);
     // Returns false if the rewrite has no work or cannot proceed.
     bool keep_sorting(MutexLock& lock);
+    // Returns true while a rewrite on this disk needs the space of the empty files.
+    bool is_space_requested() const;
+    // Returns true if this log should delete its empty files now.
+    bool is_release_due() const;
+    void release_empty_files(MutexLock& lock);
 
     const Options& options_;
     LogWriter& writer_;
@@ -53,6 +58,7 @@ private:
     CondVar wake_;
     std::uint64_t next_retention_ms_ = 0;
     std::uint64_t next_sort_ms_ = 0;
+    std::uint64_t next_release_ms_ = 0;
     std::uint64_t sort_mixed_from_ms_ = 0;
     std::uint64_t rewrite_delay_ns_ = 0;
     Lsn sort_seen_end_;  // Of the log, when something was sorted last.

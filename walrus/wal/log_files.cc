@@ -44,6 +44,18 @@ Status write_zeros(env::File& file, std::uint64_t position, std::uint64_t length
 
 }  // namespace
 
+// Marks a time during which space_usage() does not match the free bytes of the disk.
+class LogFiles::SpaceChange {
+public:
+    explicit SpaceChange(LogFiles& files) : files_(files) { ++files_.changes_started_; }
+    ~SpaceChange() { ++files_.changes_finished_; }
+    SpaceChange(const SpaceChange&) = delete;
+    SpaceChange& operator=(const SpaceChange&) = delete;
+
+private:
+    LogFiles& files_;
+};
+
 Result<std::unique_ptr<LogFiles>> LogFiles::open(LogFilesConfig config) {
     std::unique_ptr<LogFiles> files(new LogFiles(std::move(config)));
     WALRUS_RETURN_IF_ERROR(files->find_files());
@@ -249,6 +261,7 @@ Status LogFiles::take_spare(const std::string& as) {
 // `fill_new` is for a file that was never written to its end.
 Status LogFiles::make_live(std::uint64_t number,
                            const std::function<Status(env::File&)>& fill_new) {
+    std::optional<SpaceChange> change(std::in_place, *this);
     WALRUS_RETURN_IF_ERROR(take_spare(kTemporaryName));
     Result<std::unique_ptr<env::File>> opened = open_env_file(kTemporaryName, true);
     if (!opened) return std::move(opened).error();
@@ -260,6 +273,8 @@ Status LogFiles::make_live(std::uint64_t number,
         const bool written = *size == config_.file_size;  // A spare that nobody shrank.
         WALRUS_RETURN_IF_ERROR(config_.sparse_files ? file->truncate(config_.file_size)
                                                     : file->preallocate(config_.file_size));
+        allocated_number_ = number;
+        change.reset();
         if (!written && config_.zero_fill) WALRUS_RETURN_IF_ERROR(fill_new(*file));
         const AlignedBuffer head(kFileHeaderSize);
         const auto epoch = static_cast<std::uint32_t>(config_.random->next());
@@ -268,6 +283,7 @@ Status LogFiles::make_live(std::uint64_t number,
         return file->sync_data();
     };
     if (const Status ready = make_ready(); !ready) {
+        allocated_number_ = 0;
         file.reset();
         static_cast<void>(config_.env->remove(path(kTemporaryName)));
         return ready;
@@ -362,11 +378,15 @@ Result<LogFiles::NewSorted> LogFiles::create_sorted() {
 }
 
 void LogFiles::abandon_sorted() {
+    const SpaceChange change(*this);
+    unfinished_sorted_bytes_ = 0;
     // What stays goes when the log is opened again, or is used for the next one.
     static_cast<void>(config_.env->remove(path(kSortedTemporary)));
 }
 
 Status LogFiles::replace(const Volumes& sources, std::uint64_t number) {
+    const SpaceChange change(*this);
+    unfinished_sorted_bytes_ = 0;
     const Volume made{number, sources.front().first, sources.back().last};
     const auto are_there = [&] {
         return std::search(volumes_->begin(), volumes_->end(), sources.begin(), sources.end()) !=
@@ -462,6 +482,36 @@ Status LogFiles::discard_from(std::uint64_t number) {
         }
     }
     return config_.env->sync_dir(config_.directory);
+}
+
+Status LogFiles::release_from(std::uint64_t number) {
+    const SpaceChange change(*this);
+    allocated_number_ = 0;
+    WALRUS_RETURN_IF_ERROR(discard_from(number));
+    std::set<std::uint64_t> spares;
+    {
+        const std::lock_guard lock(mutex_);
+        spares.swap(spares_);
+    }
+    for (const std::uint64_t spare : spares)
+        WALRUS_RETURN_IF_ERROR(config_.env->remove(path(spare_file_name(spare))));
+    return {};
+}
+
+bool LogFiles::has_spares() const {
+    const std::lock_guard lock(mutex_);
+    return !spares_.empty();
+}
+
+// Surplus spares are being shrunk, and count when the file system has their space back.
+SpaceUsage LogFiles::space_usage() const {
+    SpaceUsage usage{.changes_finished = changes_finished_};
+    const std::lock_guard lock(mutex_);
+    const std::uint64_t last_number = std::max(*live_.rbegin(), allocated_number_.load()) +
+                                      std::min<std::uint64_t>(spares_.size(), config_.spare_files);
+    usage.last_file_lsn = base(last_number).value + unfinished_sorted_bytes_;
+    usage.changes_started = changes_started_;
+    return usage;
 }
 
 }  // namespace walrus::wal

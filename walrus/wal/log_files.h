@@ -11,6 +11,7 @@
 // None of this runs on the commit path: see log_writer.h.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <list>
@@ -27,6 +28,7 @@
 #include "walrus/base/strong.h"
 #include "walrus/env/env.h"
 #include "walrus/wal/format.h"
+#include "walrus/wal/space.h"
 
 namespace walrus::wal {
 
@@ -110,6 +112,8 @@ public:
         std::unique_ptr<env::File> file;
     };
     Result<NewSorted> create_sorted();
+    // Records the current size of that file, for space_usage().
+    void set_unfinished_sorted_bytes(std::uint64_t bytes) { unfinished_sorted_bytes_ = bytes; }
     // Puts that file, which is whole and durable, in the place of `sources`, adjacent volumes, and
     // gives them up.  Interrupted anywhere, either they or it are there when the log is opened.
     // kNotFound: one of them was given up meanwhile; nothing was changed.
@@ -123,8 +127,15 @@ public:
     Status shrink_surplus();
     // Gives up files `number` and later, which hold nothing: what was made ready before a crash.
     Status discard_from(std::uint64_t number);
+    // Deletes all spares, and the empty files from `number` on.
+    Status release_from(std::uint64_t number);
+    bool has_spares() const;
+    // Leaves SpaceUsage::live_bytes at 0.
+    SpaceUsage space_usage() const;
 
 private:
+    class SpaceChange;
+
     explicit LogFiles(LogFilesConfig config)
         : config_(std::move(config)),
           first_sorted_(first_sorted_number(config_.file_size)),
@@ -150,6 +161,10 @@ private:
 
     const LogFilesConfig config_;
     const std::uint64_t first_sorted_;
+    std::atomic<std::uint64_t> changes_started_ = 0;  // See SpaceUsage.
+    std::atomic<std::uint64_t> changes_finished_ = 0;
+    std::atomic<std::uint64_t> allocated_number_ = 0;  // The file that is being prepared, or 0.
+    std::atomic<std::uint64_t> unfinished_sorted_bytes_ = 0;
     mutable std::mutex mutex_;
     std::set<std::uint64_t> live_;            // Log files,
     std::map<std::uint64_t, Volume> sorted_;  // and sorted files, by number.

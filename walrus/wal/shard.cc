@@ -195,7 +195,8 @@ void Shard::start_readers_and_rewriter() {
     rewriter_.emplace(RewriterConfig{.is_threaded = threaded(),
                                      .cache = cache_.get(),
                                      .allow_sorted = config_.allow_sorted,
-                                     .sync = [this] { return sync(); }},
+                                     .sync = [this] { return sync(); },
+                                     .pressure = options_.space_pressure},
                       *files_, *writer_, table_, *index_);
 }
 
@@ -366,7 +367,7 @@ Status Shard::wait_outstanding(MutexLock& lock, std::uint64_t bytes) {
 Result<Ticket> Shard::append_async(std::string_view name, const BatchSource& source,
                                    AckCallback callback, Admission admission) {
     MutexLock lock(writer_->mutex());
-    if (admission == Admission::kDataNow && too_much_outstanding(source.body_length()))
+    if (admission != Admission::kData && too_much_outstanding(source.body_length()))
         return Error{Errc::kBusy, "the unacknowledged appends have reached max_outstanding_bytes"};
     WALRUS_RETURN_IF_ERROR(wait_outstanding(lock, source.body_length()));
     const Result<Appended> appended = append_locked(lock, name, source, false, admission);

@@ -89,6 +89,8 @@ public:
     Result<std::unique_ptr<Driver>> make_driver(std::function<void()> wake);
     void add_stats(Stats& to);
     Status space() const;
+    SpaceUsage space_usage() const;
+    WritePosition write_position() const;
     void request_catalog();
     bool has_catalog() const { return has_catalog_; }
 
@@ -185,6 +187,8 @@ private:
     Status truncate_by_policy();
     Result<std::uint64_t> retention_pass();  // Under retention_mutex_.
     Result<bool> is_first_volume_dead();
+    // Closes the files of idle readers on a nearly full disk.  An open file keeps its space.
+    void close_idle_readers_if_low();
     Result<std::uint64_t> bytes_before(std::uint32_t topic_id, Offset offset);
 
     const ShardConfig config_;

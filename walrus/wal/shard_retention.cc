@@ -173,6 +173,7 @@ Result<std::uint64_t> Shard::retention_pass() {
         // the removal survives.
         WALRUS_RETURN_IF_ERROR(sync());
         const std::uint64_t number = files_->volumes()->front().number;
+        close_idle_readers_if_low();
         WALRUS_RETURN_IF_ERROR(files_->recycle_first());
         index_->cache().erase(number);
         if (cache_ != nullptr) cache_->evict_file(number);
@@ -194,6 +195,18 @@ Result<std::uint64_t> Shard::retention_pass() {
     return recycled;
 }
 
+SpaceUsage Shard::space_usage() const {
+    SpaceUsage usage = files_->space_usage();
+    const MutexLock lock(writer_->mutex());
+    usage.live_bytes = rewriter_->live_bytes();
+    return usage;
+}
+
+WritePosition Shard::write_position() const {
+    const MutexLock lock(writer_->mutex());
+    return {writer_->staging().end().value, files_->base(writer_->file_supply().current()).value};
+}
+
 Result<std::uint64_t> Shard::try_retention() {
     readers_->free_if_idle();
     const std::unique_lock one_pass(retention_mutex_, std::try_to_lock);
@@ -202,7 +215,15 @@ Result<std::uint64_t> Shard::try_retention() {
 
 Result<bool> Shard::try_sorting(bool space_only) {
     const std::unique_lock one_pass(retention_mutex_, std::try_to_lock);
-    return one_pass ? rewriter_->step(space_only) : false;
+    if (!one_pass) return false;
+    const std::shared_ptr<const Volumes> before = files_->volumes();
+    Result<bool> more = rewriter_->step(space_only);
+    if (files_->volumes() != before) close_idle_readers_if_low();
+    return more;
+}
+
+void Shard::close_idle_readers_if_low() {
+    if (options_.space_pressure != nullptr && options_.space_pressure->is_low) readers_->clear();
 }
 
 }  // namespace walrus::wal

@@ -247,6 +247,7 @@ public:
 
 private:
     static Shard::Admission admission_of(WhenFull when_full) {
+        if (when_full == WhenFull::kUseReserve) return Shard::Admission::kUrgentNow;
         return when_full == WhenFull::kWait ? Shard::Admission::kData : Shard::Admission::kDataNow;
     }
 
@@ -361,6 +362,14 @@ Result<std::unique_ptr<Wal>> Wal::open(Options given) {
 // open() makes no other kind.
 Status space_of(const Wal& log) {
     return static_cast<const WalImpl&>(log).space();
+}
+
+SpaceUsage space_usage(const Wal& log) {
+    return static_cast<const WalImpl&>(log).shards().front()->space_usage();
+}
+
+WritePosition write_position(const Wal& log) {
+    return static_cast<const WalImpl&>(log).shards().front()->write_position();
 }
 
 void request_topic_catalog(Wal& log) {

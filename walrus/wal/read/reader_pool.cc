@@ -53,6 +53,12 @@ void ReaderPool::put(std::unique_ptr<TopicReader> reader) {
     }
 }
 
+void ReaderPool::clear() {
+    std::vector<std::unique_ptr<TopicReader>> dropped;  // They are destroyed without the lock.
+    const std::lock_guard lock(mutex_);
+    dropped.swap(readers_);
+}
+
 void ReaderPool::free_if_idle() {
     if (!buffers_->has_been_idle()) return;
     std::vector<std::unique_ptr<TopicReader>> readers;

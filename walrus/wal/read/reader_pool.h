@@ -22,6 +22,8 @@ public:
     void put(std::unique_ptr<TopicReader> reader);
     // Frees the readers and their buffers if nothing has been read since the previous call.
     void free_if_idle();
+    // Destroys the readers that are not in use.
+    void clear();
 
 private:
     const FetchConfig config_;

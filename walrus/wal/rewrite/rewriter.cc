@@ -21,6 +21,12 @@ bool is_lasting(Errc code) {
            code == Errc::kUnsupported;
 }
 
+std::uint64_t total_live_bytes(const std::vector<std::optional<VolumeUse>>& uses) {
+    std::uint64_t bytes = 0;
+    for (const std::optional<VolumeUse>& use : uses) bytes += use ? use->live_bytes : 0;
+    return bytes;
+}
+
 }  // namespace
 
 Result<bool> Rewriter::step(bool space_only) {
@@ -41,6 +47,7 @@ Result<bool> Rewriter::step(bool space_only) {
     const std::uint64_t source_bytes = sorter_->job().source_bytes;
     const std::uint64_t before = std::min(sorter_->read_bytes(), source_bytes);
     const Result<bool> whole = sorter_->step();
+    files_.set_unfinished_sorted_bytes(sorter_->written_bytes());
     {
         // A source without live records is not read, and counts at the end of the job.
         const MutexLock lock(writer_.mutex());
@@ -98,7 +105,8 @@ Result<std::optional<SortJob>> Rewriter::plan(bool space_only) {
     {
         const MutexLock lock(writer_.mutex());
         removals = removals_;
-        is_disk_full = !writer_.space();
+        is_disk_full =
+            !writer_.space() || (config_.pressure != nullptr && config_.pressure->is_low);
         writing = index_.current().number();
         if (volumes == planned_for_ && writing == planned_writing_ &&
             removals == planned_removals_ && space_only == planned_space_only_ &&
@@ -123,12 +131,14 @@ Result<std::optional<SortJob>> Rewriter::plan(bool space_only) {
     uses.resize(left.size());
     for (std::size_t i = 0; i < stored; ++i)
         if (skipped_.contains(left[i].number)) uses[i].reset();
+    const std::uint64_t live_bytes = total_live_bytes(uses);
     const SortChoice choice = choose_volumes(left, uses, files_.config().file_size, space_only,
                                              catalog_from, is_disk_full);
     {
         const MutexLock lock(writer_.mutex());
         stats_.sort_waiting_bytes = choice.waiting_bytes;
         backlog_bytes_ = choice.backlog_bytes;
+        live_bytes_ = live_bytes;
         planned_at_ = writer_.staging().end();
     }
     if (choice.empty()) {

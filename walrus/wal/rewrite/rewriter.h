@@ -24,6 +24,7 @@ struct RewriterConfig {
     CacheLoader* cache = nullptr;          // Null if the log has no read cache.
     std::function<Status()> allow_sorted;  // Called before a rewritten file becomes visible.
     std::function<Status()> sync;          // Makes everything durable that has been staged.
+    const SpacePressure* pressure = nullptr;
 };
 
 // The arguments of the constructor must outlive it.
@@ -50,6 +51,8 @@ public:
         ++removals_;
     }
     std::uint64_t files_recycled() const { return stats_.files_recycled; }
+    // Returns the size of the live records in closed files, as of the last plan.
+    std::uint64_t live_bytes() const { return live_bytes_; }
     RewriteProgress progress() const {
         return {processed_bytes_, backlog_bytes_ + (writer_.staging().end() - planned_at_)};
     }
@@ -75,6 +78,7 @@ private:
     FileRange lost_records_;  // The files that have lost records since the last plan.
     Stats stats_;
     std::uint64_t processed_bytes_ = 0;
+    std::uint64_t live_bytes_ = 0;
     std::uint64_t backlog_bytes_ = 0;  // As of the last plan.
     Lsn planned_at_;                   // The end of the log at the last plan.
 

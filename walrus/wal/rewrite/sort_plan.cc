@@ -16,6 +16,8 @@ constexpr std::uint64_t kMinRunsPerTopic = 4;
 // their neighbours, which usually expire soon after them.
 constexpr std::uint64_t kToleratedWasteDivisor = 16;
 constexpr std::size_t kMostSources = 64;
+// On a nearly full disk, a file is rewritten if one part in this many is deleted.
+constexpr std::uint64_t kFullDiskWasteDivisor = 32;
 
 // A topic's part of a volume.
 struct Part {
@@ -56,6 +58,22 @@ bool wastes_space(const VolumeUse& use) {
     return use.live_bytes < use.size_bytes / (use.alone ? 8 : 2);
 }
 
+// Returns the position of the volume whose rewrite frees the most per written byte, if any.
+std::optional<std::size_t> emptiest_volume(const std::vector<std::optional<VolumeUse>>& uses) {
+    std::optional<std::size_t> best;
+    double best_gain = 0;
+    for (std::size_t i = 0; i < uses.size(); ++i) {
+        const std::optional<VolumeUse>& use = uses[i];
+        if (!use || use->deleted_bytes <= use->size_bytes / kFullDiskWasteDivisor) continue;
+        const double gain =
+            static_cast<double>(use->deleted_bytes) / static_cast<double>(use->live_bytes + 1);
+        if (gain <= best_gain) continue;
+        best = i;
+        best_gain = gain;
+    }
+    return best;
+}
+
 bool has_too_much_waste(const std::vector<std::optional<VolumeUse>>& uses) {
     std::uint64_t size_bytes = 0;
     std::uint64_t wasted_bytes = 0;
@@ -92,6 +110,7 @@ VolumeUse use_of(const FileIndex& index, const FileIndex* before, std::uint64_t 
         const Part part = part_of(entries, topic.end_offset, log_start(topic.topic_id), own);
         bytes += part.bytes;
         use.live_bytes += part.live_bytes;
+        use.deleted_bytes += part.bytes - part.live_bytes;
         // With what pads its groups.
         if (span >= file_size - file_size / 4 && file_size != 0) {
             alone_bytes = part.bytes;
@@ -122,8 +141,10 @@ SortChoice choose_volumes(const std::vector<Volume>& volumes,
                           bool is_disk_full) {
     WALRUS_ASSERT(volumes.size() == uses.size());
     const bool needs_space = is_disk_full || has_too_much_waste(uses);
+    const std::optional<std::size_t> emptiest = is_disk_full ? emptiest_volume(uses) : std::nullopt;
     const auto wanted = [&](std::size_t i) {
         if (!uses[i]) return false;
+        if (i == emptiest) return true;
         const bool is_nearly_dead =
             uses[i]->live_bytes < uses[i]->size_bytes / kToleratedWasteDivisor;
         return (uses[i]->mixed && !space_only) || is_nearly_dead ||
@@ -140,7 +161,7 @@ SortChoice choose_volumes(const std::vector<Volume>& volumes,
         waiting_bytes += uses[i]->live_bytes;
         backlog_bytes += uses[i]->size_bytes;
     }
-    for (std::size_t i = 0; i < volumes.size(); ++i) {
+    for (std::size_t i = emptiest.value_or(0); i < volumes.size(); ++i) {
         if (!wanted(i)) continue;
         SortChoice choice{i, i + 1, waiting_bytes, backlog_bytes};
         std::uint64_t live_bytes = uses[i]->live_bytes;

@@ -15,9 +15,10 @@ namespace walrus::wal {
 struct VolumeUse {
     std::uint64_t size_bytes =
         0;  // What it takes: a log file all of its size, a sorted one its data.
-    std::uint64_t live_bytes = 0;  // Of records that are kept, about.
-    bool mixed = false;            // Who reads one of its topics moves about in it.
-    bool alone = false;            // Nearly all that was ever in it is of one topic.
+    std::uint64_t live_bytes = 0;     // Of records that are kept, about.
+    bool mixed = false;               // Who reads one of its topics moves about in it.
+    bool alone = false;               // Nearly all that was ever in it is of one topic.
+    std::uint64_t deleted_bytes = 0;  // The size of the deleted records, without any padding.
 };
 
 // The topic's log start; nullopt: it does not exist any more.
@@ -41,6 +42,7 @@ struct SortChoice {
 // `volumes`; one that has none must stay as it is.
 // - A log file that is mostly one topic's is left to that topic's retention.
 // - A half dead file waits while the log as a whole wastes little space, unless `is_disk_full`.
+// - With `is_disk_full`, a few deleted records are enough, and the emptiest such file goes first.
 // - What fits into one file with its neighbours is written together with them.
 // - Files before `catalog_from` have another kind of index, and are not joined with later files.
 SortChoice choose_volumes(const std::vector<Volume>& volumes,

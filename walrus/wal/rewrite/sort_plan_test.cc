@@ -49,6 +49,17 @@ TEST(VolumeUse, WhatLiesBeforeTheLogStartIsDead) {
     EXPECT_FALSE(gone.mixed);
 }
 
+TEST(VolumeUse, AFullDiskRewritesMostlyLiveFilesAndBeginsWithTheEmptiest) {
+    const auto index = in_turn(4, 64 << 10);
+    const std::uint64_t end = index->topics().front().end_offset.value;
+    const std::vector<Volume> volumes{{0, 0, 0}, {1, 1, 1}};
+    const std::vector<std::optional<VolumeUse>> uses{use(*index, end / 10), use(*index, end / 4)};
+    EXPECT_TRUE(choose_volumes(volumes, uses, kLogFileSize, true).empty());
+    EXPECT_EQ(choose_volumes(volumes, uses, kLogFileSize, true, 0, true).begin, 1U);
+    EXPECT_TRUE(
+        choose_volumes(volumes, {use(*index), use(*index)}, kLogFileSize, true, 0, true).empty());
+}
+
 TEST(VolumeUse, ALogFileOfOneTopicIsLeftToItsRetention) {
     const auto index = in_turn(1, 64 << 10);
     const Offset end = index->topics().front().end_offset;

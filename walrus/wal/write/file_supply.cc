@@ -50,6 +50,16 @@ Status FileSupply::prepare(MutexLock& lock) {
     return status;
 }
 
+Status FileSupply::release_empty_files(MutexLock& lock) {
+    last_ready_ = current_;
+    const std::uint64_t first = current_ + 1;
+    lock.unlock();
+    Status released = files_.release_from(first);
+    lock.lock();
+    last_ready_ = files_.last();
+    return released;
+}
+
 Status FileSupply::obtain_next(MutexLock& lock, bool may_wait) {
     Status status = may_wait ? wait_for_keeper(lock) : ask_keeper();
     lacked_space_ = !status && status.error().code == Errc::kNoSpace;

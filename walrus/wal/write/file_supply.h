@@ -51,6 +51,8 @@ public:
     }
     // Prepares one more file, and passes the result to the callers of obtain_next().
     Status prepare(MutexLock& lock);
+    // Deletes the prepared and spare files.  Only the maintenance thread may call it.
+    Status release_empty_files(MutexLock& lock);
 
 private:
     Status wait_for_keeper(MutexLock& lock);

@@ -178,14 +178,15 @@ void LogWriter::fill_chunk(MutexLock& lock) {
 }
 
 Status LogWriter::reserve(MutexLock& lock, std::uint64_t size, Admission admission) {
-    const bool now = admission == Admission::kDataNow && !inline_mode();
+    const bool is_urgent = admission == Admission::kUrgentNow;
+    const bool now = (admission == Admission::kDataNow || is_urgent) && !inline_mode();
     for (;;) {
         WALRUS_RETURN_IF_ERROR(state());
         if (!room_ && !try_for_room(lock)) return room_;
         const std::uint64_t left = staging_.left_in_file();
         const std::uint64_t kept =
             admission == Admission::kControl || supply_.is_next_ready() ? 0 : config_.ballast_bytes;
-        if (left >= size + kept) {
+        if (left >= size + (is_urgent ? kept / 2 : kept)) {
             if (fits(size)) return {};
             if (now) return refuse_for_space();
             WALRUS_RETURN_IF_ERROR(wait_for_space(lock, size));

@@ -75,7 +75,8 @@ struct LogWriterStats {
 class LogWriter {
 public:
     // kDataNow: kBusy where kData waits for room.
-    enum class Admission { kData, kDataNow, kControl };
+    // kUrgentNow is like kDataNow, but may use half of the ballast.
+    enum class Admission { kData, kDataNow, kUrgentNow, kControl };
 
     // `queue` may be null: then every piece is written by a plain durable write.
     LogWriter(LogWriterConfig config, LogFiles& files, env::MappedRing& ring,

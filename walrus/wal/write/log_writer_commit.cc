@@ -102,8 +102,9 @@ void LogWriter::retire_done_pieces() {
     deliver_due_ = true;
     if (space_waiters_ > 0) space_.notify_all();
     if (progress_waiters_ > 0) progress_.notify_all();
-    const bool keeper_due = files_.number_of(written_) != file_before || wants_flush();
-    if (keeper_due) supply_.wake_keeper();
+    const bool has_switched = files_.number_of(written_) != file_before;
+    if (has_switched) pipeline_.release_files();
+    if (has_switched || wants_flush()) supply_.wake_keeper();
 }
 
 // Members of the open group are told as well, so nobody of it may be asked to lead.

@@ -51,6 +51,12 @@ public:
     // Removes the oldest piece if it is done and was not refused.  The result is valid until the
     // next cut().
     const WritePiece* retire();
+    // Drops the file handles of the unused pieces.  Call it after a file switch, because a rarely
+    // used piece would otherwise keep an old file from being recycled, and its space from being
+    // freed.
+    void release_files() {
+        for (const auto& piece : free_pieces_) piece->file.reset();
+    }
     // If the oldest piece was refused and all pieces are done, this makes cut() repeat all of them.
     void take_back_refused();
     // Waits for the requests that are still in `queue`, and drops all pieces.
