@@ -28,6 +28,7 @@ walrus_room(node
           remote/object_store_host.cc remote/object_store_report.cc
           admin/authentication_metrics.cc config/oauth_settings.cc
           config/share_settings.cc admin/backup_endpoints.cc
+          cluster/space_check.cc
   DEPS    walrus::base walrus::broker walrus::env walrus::net walrus::node_access walrus::node_kafka
           walrus::node_text walrus::protocol walrus::records walrus::wal
   PRIVATE_DEPS fmt::fmt nlohmann_json::nlohmann_json tomlplusplus::tomlplusplus

@@ -5,12 +5,11 @@
 #include <string>
 #include <vector>
 
+#include "walrus/env/disk_space.h"
+
 namespace walrus::node {
 
-struct DiskSpace {
-    std::uint64_t free_bytes = 0;  // For us; root may have more.
-    std::uint64_t size_bytes = 0;  // 0: not known.
-};
+using env::DiskSpace;
 // Of the file system that holds `path`, or will.
 DiskSpace disk_space(const std::string& path);
 // Returns the path whose file system has the smallest free fraction.  `paths` must not be empty.

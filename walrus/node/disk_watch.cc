@@ -14,15 +14,15 @@ namespace {
 constexpr std::uint64_t kLowPart = 20;
 constexpr std::uint64_t kMostLowBytes = std::uint64_t{16} << 30;
 
-std::string size_text(std::uint64_t bytes) {
+}  // namespace
+
+std::string disk_size_text(std::uint64_t bytes) {
     constexpr std::array kUnits = {"B", "KiB", "MiB", "GiB", "TiB"};
     std::size_t unit = 0;
     auto value = static_cast<double>(bytes);
     for (; value >= 1024 && unit + 1 < kUnits.size(); ++unit) value /= 1024;
     return fmt::format("{:.{}f} {}", value, unit == 0 || value >= 100 ? 0 : 1, kUnits[unit]);
 }
-
-}  // namespace
 
 std::string_view disk_state_name(DiskState state) {
     switch (state) {
@@ -41,8 +41,8 @@ bool DiskWatch::is_low() const {
 }
 
 std::string DiskWatch::room() const {
-    return fmt::format("{} of {} free at {}", size_text(space_.free_bytes),
-                       size_text(space_.size_bytes), directory_);
+    return fmt::format("{} of {} free at {}", disk_size_text(space_.free_bytes),
+                       disk_size_text(space_.size_bytes), directory_);
 }
 
 void DiskWatch::look(const Status& writing, DiskSpace space) {

@@ -18,6 +18,8 @@ enum class DiskState : std::uint8_t {
 };
 
 std::string_view disk_state_name(DiskState state);  // "ok", "nearly full", "full"
+// Formats a size with a binary unit, such as "1.5 GiB".
+std::string disk_size_text(std::uint64_t bytes);
 
 // Pure, but for the log.
 class DiskWatch {

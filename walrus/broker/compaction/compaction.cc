@@ -134,7 +134,8 @@ void Compaction::take(const Batches& batches, const AbortSearch::Aborted& aborte
 void Compaction::write_on() {
     if (unwritten_.empty()) return core_.later(while_running([this] { read_on(); }));
     const cluster::Topic* const output = core_.topic(companion_);
-    if (output != nullptr && core_.member->out_of_space(*output))
+    if (output != nullptr &&
+        (core_.member->out_of_space(*output) || !core_.member->check_disk_budget(*output)))
         return end(Error{Errc::kNoSpace, "the disk is full"});
     core_.member->append(companion_, unwritten_.front(),
                          while_running([this](const cluster::AppendDone& done) {

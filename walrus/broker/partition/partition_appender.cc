@@ -205,7 +205,9 @@ void PartitionAppender::submit(const cluster::Topic& found, Append&& append) {
         return answer(append, {.outcome = AppendOutcome::kNotInTransaction});
     if (found.config.append_time) give_time(append);
     Status has_space = core_.space(&found);
-    // A decided transaction has to end, so its marker may use the reserve above the replica limit.
+    // A decided transaction has to end, so its marker may use the reserves of space and replicas.
+    if (has_space && !append.batch.producer.is_marker())
+        has_space = core_.member->check_disk_budget(found);
     if (has_space && !append.batch.producer.is_marker())
         has_space = core_.member->check_replica_capacity(found);
     if (!has_space)

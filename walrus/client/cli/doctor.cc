@@ -211,6 +211,7 @@ private:
         check_brokers(brokers);
         if (is_ready) check_corruption(brokers);
         check_racks(brokers);
+        check_cluster_space(brokers);
         check_cluster_version();
         check_topics();
         check_object_store();
@@ -400,6 +401,17 @@ private:
                 ? fmt::format("{:.1f} GiB free, {:.0f} %", free / (1 << 30), 100 * free / size)
                 : disk.value("text", state),
             disk);
+    }
+
+    // Reports the brokers that lack disk space, and the space that the loss of one broker needs.
+    void check_cluster_space(Json& document) {
+        if (!document.contains("disk_shortages")) return;
+        for (const Json& shortage : document["disk_shortages"])
+            add("space", Verdict::kWarning, shortage.get<std::string>());
+        const Json& loss = document["broker_loss"];
+        if (loss.is_object())
+            add("space", loss.value("fits", true) ? Verdict::kOk : Verdict::kWarning,
+                field_text(loss, "message"), loss);
     }
 
     void check_memory(const Json& memory) {

@@ -16,6 +16,7 @@ walrus_room(cluster_member
           disks/replica_placement.cc disks/shard_stores.cc disks/store_host.cc disks/store_layout.cc
           joining/voter_changes.cc operations/decommissioner.cc operations/evacuation.cc
           operations/removal_checks.cc operations/unclean_sealer.cc
+          disks/reserve_file.cc disks/space_monitor.cc
   DEPS    walrus::base walrus::cluster_segments walrus::env walrus::net walrus::net_peers
           walrus::raft walrus::raft_storage
           walrus::cluster_store walrus::wal
@@ -30,6 +31,7 @@ if(WALRUS_BUILD_TESTS)
                       snapshots/metadata_log_test.cc voter_selection_test.cc jobs_test.cc
                       shards/shard_map_test.cc disks/disks_test.cc
                       calls_test.cc operations/decommission_test.cc
+                      disks/full_disks_test.cc
               DEPS walrus::cluster_member walrus::testing)
   walrus_test(walrus_cluster_threads_test LABEL unit SOURCES test_members.cc threads_test.cc
               DEPS walrus::cluster_member walrus::testing)

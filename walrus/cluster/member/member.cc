@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "walrus/cluster/member/disks/reserve_file.h"
 #include "walrus/cluster/member/member_impl.h"
 #include "walrus/cluster/member/settings.h"
 
@@ -26,6 +27,8 @@ Result<std::unique_ptr<ClusterMember>> ClusterMember::open(const MemberOptions& 
     WALRUS_RETURN_IF_ERROR(check(options));
     Result<MemberFile> file = read_made_member(options);
     if (!file) return std::move(file).error();
+    ReserveFile(options, replica_store_options(options, file->cluster).directory)
+        .release_for_start();
     if (std::exchange(file->of_older_build, false)) {
         WALRUS_RETURN_IF_ERROR(write_member_file(*options.env, options.directory, *file));
     }
@@ -202,8 +205,14 @@ cluster::RepairRate ClusterMember::repair_rate() const {
 }
 
 Status ClusterMember::space() const {
+    for (const StoreHost* const host : impl_->segments_->stores().online())
+        WALRUS_RETURN_IF_ERROR(host->check_disk_budget());
     if (!impl_->raft_->out_of_space()) return impl_->storage_status().space;
     return Error{Errc::kNoSpace, "the metadata log cannot be written"};
+}
+
+replica_store::DiskBalance ClusterMember::disk_balance() const {
+    return impl_->space_monitor_->tightest_balance();
 }
 
 Status ClusterMember::check_replica_capacity(cluster::Durability durability) const {

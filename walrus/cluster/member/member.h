@@ -27,6 +27,7 @@
 #include "walrus/cluster/segments/output.h"
 #include "walrus/cluster/segments/repair/options.h"
 #include "walrus/cluster/segments/send_window.h"
+#include "walrus/cluster/store/disk_budget.h"
 #include "walrus/cluster/store/replica_limit.h"
 #include "walrus/net/loop.h"
 #include "walrus/net/peers/transport.h"
@@ -95,10 +96,10 @@ struct MemberOptions {
     ShardOptions shards = {};
     ScrubOptions scrub = {};
 
-    // Returns the free bytes on the disk of a directory.  It may block, and any thread may call it.
-    std::function<std::uint64_t(const std::string& directory)> free_bytes = [](const std::string&) {
-        return UINT64_MAX;
-    };
+    // Measures the disk of a directory.  It may block, and any thread may call it.  If it is null,
+    // the broker keeps no reserve and writes until the disk is exhausted.
+    std::function<env::DiskSpace(const std::string& directory)> disk_space = {};
+    std::uint64_t disk_reserve_bytes = 0;  // See replica_store::DiskBudget.
     // Blocking reads run here and come back by themselves; null: in place.
     std::function<void(std::function<void()>)> run_elsewhere;
     // The seams; null means the real one.  They outlive the member.
@@ -232,8 +233,10 @@ public:
         std::uint64_t snapshots_taken = 0;  // Since this broker started.
     };
     MetadataFacts metadata_facts() const;
-    // kNoSpace, with the cause, while the metadata log or any store waits for disk space.
+    // kNoSpace, with the cause, while any disk is full or the metadata log waits for disk space.
     Status space() const;
+    // Returns the balance of the disk that is closest to its reserve.
+    replica_store::DiskBalance disk_balance() const;
     using PartitionHost::check_replica_capacity;
     // kNoSpace: this broker has reached its limit of segment replicas in that durability class.
     Status check_replica_capacity(cluster::Durability durability) const;

@@ -109,6 +109,7 @@ Status ClusterMember::Impl::open_hosts() {
     segments_ = std::make_unique<SegmentHost>(
         std::move(segments), StoreContext{options_, loop_, jobs_, state_, [this] { turn(); }, wake},
         *std::move(stores), *placement_);
+    space_monitor_.emplace(SpaceMonitor::Parts{options_, jobs_, *raft_, *segments_, *placement_});
     segments_->start();
     return {};
 }
@@ -275,6 +276,7 @@ void ClusterMember::Impl::tick() {
     ++ticks_;
     const std::uint64_t now = loop_.now_ms();
     const std::uint64_t wall_ms = calendar_.at(loop_.wall_ms(), now);
+    space_monitor_->tick();
     const bool is_responsive = shards_->tick(wall_ms);
     if (!running()) return;
     // Below cluster version 5, a broker can report a stalled shard only by falling silent.
@@ -346,7 +348,7 @@ Status ClusterMember::Impl::work(SegmentEffects& effects) {
         if (raft_->unsynced() && !raft_is_delayed_) WALRUS_RETURN_IF_ERROR(raft_->flush());
         segments_->flush();
     }
-    if (proposals_->make(raft_->raft())) (*wake_)();
+    if (raft_->admit_proposals() && proposals_->make(raft_->raft())) (*wake_)();
     do {
         WALRUS_RETURN_IF_ERROR(raft_->work());
         notice_leader();

@@ -16,6 +16,7 @@
 #include "walrus/base/plausible_time.h"
 #include "walrus/cluster/member/calls.h"
 #include "walrus/cluster/member/departure.h"
+#include "walrus/cluster/member/disks/space_monitor.h"
 #include "walrus/cluster/member/health/health_reporter.h"
 #include "walrus/cluster/member/jobs.h"
 #include "walrus/cluster/member/joining/admission.h"
@@ -112,6 +113,7 @@ private:
     std::optional<ReplicaPlacement> placement_;
     std::unique_ptr<SegmentHost> segments_;
     std::optional<ShardSet> shards_;
+    std::optional<SpaceMonitor> space_monitor_;
     std::optional<Calls> calls_;
     std::optional<Proposals> proposals_;
     std::optional<Admission> admission_;

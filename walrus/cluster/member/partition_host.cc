@@ -80,6 +80,10 @@ Status PartitionHost::check_replica_capacity(const cluster::Topic& topic) const 
     return parts_.segments->check_capacity(topic);
 }
 
+Status PartitionHost::check_disk_budget(const cluster::Topic& partition) const {
+    return parts_.segments->check_disk_budget(partition);
+}
+
 bool PartitionHost::out_of_space(const cluster::Topic& partition) const {
     return is_metadata_log_full() || parts_.segments->out_of_space(partition);
 }

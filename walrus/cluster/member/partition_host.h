@@ -166,6 +166,8 @@ public:
     std::vector<TimedStretch> times(cluster::TopicId topic) const;
     // Returns true while the partition's store or the metadata log waits for disk space.
     bool out_of_space(const cluster::Topic& partition) const;
+    // Fails with kNoSpace if further records of the partition would use the reserve of a disk.
+    Status check_disk_budget(const cluster::Topic& partition) const;
     // kNoSpace: an append would start a segment replica, and the limit of replicas is reached.
     Status check_replica_capacity(const cluster::Topic& topic) const;
     Trace& trace() const { return *parts_.trace; }

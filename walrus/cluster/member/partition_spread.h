@@ -34,17 +34,17 @@ public:
     }
 
     // Returns the usable place with the fewest partitions in this role, and then with the fewest
-    // local replicas.  `rotation` decides between equally used places.  Place 0 must be usable.
+    // local replicas.  `rotation` decides between equally used places.  Some place must be usable.
     std::uint32_t least_used(Role role, std::uint64_t rotation,
                              const std::function<bool(std::uint32_t)>& is_usable = {}) {
         const auto cost = [&](std::uint32_t place) {
-            return std::tuple(counts_of(role)[place],
+            return std::tuple(is_usable && !is_usable(place), counts_of(role)[place],
                               counts_of(self_)[place] + counts_of(kFollower)[place],
                               (place + rotation) % places_);
         };
         std::uint32_t best = 0;
         for (std::uint32_t place = 1; place < places_; ++place)
-            if ((!is_usable || is_usable(place)) && cost(place) < cost(best)) best = place;
+            if (cost(place) < cost(best)) best = place;
         return best;
     }
 

@@ -1,5 +1,7 @@
 #include "walrus/cluster/member/segment_host.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -51,6 +53,9 @@ void SegmentHost::start() {
     node.leader.max_batch_bytes = max_batch_bytes(member_.ring_size_bytes);
     if (placement_.has_several_stores())
         node.is_lost = [this](const cluster::SegmentKey& key) { return stores_.is_lost(key); };
+    node.copy_headroom = [this](const cluster::SegmentKey& key) {
+        return store_of(key).budget().balance().copy_headroom_bytes;
+    };
     ShardStores::Restored restored = stores_.restore();
     node_ = std::make_unique<cluster::SegmentNode>(node, state_, std::move(restored.active),
                                                    restored.retired);
@@ -126,7 +131,8 @@ Status SegmentHost::receive(net::PeerId from, const Payload& frame) {
                      "received a batch that is too large for this broker's WAL; set "
                      "the same ring_size_bytes on all brokers"};
     }
-    if (exceeds_capacity(*message)) return {};  // The sender repeats it, or uses other replicas.
+    // The sender repeats a dropped message, or uses other replicas.
+    if (exceeds_capacity(*message) || exceeds_disk_budget(*message)) return {};
     trace_copy(*message);
     step(*std::move(message));
     return {};
@@ -213,6 +219,14 @@ Status SegmentHost::check_stores() {
     }
     full_stores_ = static_cast<std::size_t>(std::ranges::count_if(
         stores_.online(), [](const StoreHost* host) { return host->store().out_of_space(); }));
+    has_full_disk_ = false;
+    admissible_bytes_ = UINT64_MAX;
+    for (const StoreHost* const host : stores_.online()) {
+        if (host->store().budget().is_full())
+            has_full_disk_ = true;
+        else
+            admissible_bytes_ = std::min(admissible_bytes_, host->admissible_bytes());
+    }
     return {};
 }
 
@@ -222,6 +236,55 @@ void SegmentHost::flush() {
 
 bool SegmentHost::wants_flush() const {
     return std::ranges::any_of(stores_.online(), &StoreHost::wants_flush);
+}
+
+// --- disk space ---
+
+Status SegmentHost::check_disk_budget(const cluster::Topic& partition) const {
+    if (has_full_disk_) WALRUS_RETURN_IF_ERROR(last_host(partition).check_disk_budget());
+    if (!node_->disks().is_any_full()) return {};
+    const cluster::NodeId follower = node_->disks().blocking_follower(state_.data(), partition);
+    if (follower == cluster::kNobody) return {};
+    return Error{Errc::kNoSpace,
+                 fmt::format("too few replicas can store the records, because broker {} has a full "
+                             "disk; delete topics, lower their retention, or enlarge the disk",
+                             follower)};
+}
+
+// A follower has to store what the leader has accepted, even if its disk is full by then.
+std::optional<std::uint64_t> SegmentHost::low_follower_window(cluster::TopicId id) const {
+    const cluster::DiskReports& disks = node_->disks();
+    const cluster::Topic* const partition = disks.is_any_low() ? state_.topic(id) : nullptr;
+    if (partition == nullptr) return std::nullopt;
+    for (const cluster::ReplicaId& replica : partition->last().replicas) {
+        if (replica.node == member_.id || !disks.has_low_disk(replica.node)) continue;
+        const std::uint64_t bytes =
+            std::max(member_.log_file_bytes / 4, disks.find(replica.node)->stored_bytes / 10'000);
+        return bytes / std::max(member_.shards.count, 1U);
+    }
+    return std::nullopt;
+}
+
+bool SegmentHost::exceeds_disk_budget(const cluster::Message& message) const {
+    const auto* const request = std::get_if<cluster::AppendRequest>(&message.body);
+    if (!has_full_disk_ || request == nullptr) return false;
+    const auto is_marker = [](const cluster::Batch& batch) { return batch.producer.is_marker(); };
+    if (std::ranges::all_of(request->batches, is_marker)) return false;
+    const replica_store::DiskBalance balance = store_of(request->key).budget().balance();
+    if (balance.accepts_replication) return false;
+    if (request->recovery)
+        return !balance.accepts_failover_copies ||
+               stores_.host_of(request->key).admissible_bytes() == 0;
+    // The last file is kept for the WAL rewrite in any case.
+    if (!balance.accepts_failover_copies && balance.available_bytes < 2 * member_.log_file_bytes)
+        return true;
+    // If the ack quorum needs this replica, the leader rejects producers too.  The records that it
+    // has already accepted must be committed, or no marker and no rollover could follow them.
+    std::uint64_t end = request->first;
+    for (const cluster::Batch& batch : request->batches) end += batch.records;
+    const cluster::Topic* const partition = state_.topic(request->key.topic);
+    return partition == nullptr || end <= request->high_watermark ||
+           node_->disks().blocking_follower(state_.data(), *partition) == cluster::kNobody;
 }
 
 // --- the limit on replicas ---
@@ -300,14 +363,28 @@ void SegmentHost::append(cluster::TopicId topic, cluster::Batch batch, AppendCal
     // While the other replicas acknowledge, the writes that wait for space must not fill the
     // memory.
     const cluster::Topic* const partition = full_stores_ > 0 ? state_.topic(topic) : nullptr;
-    if (partition != nullptr && last_host(*partition).holds_too_much())
+    if (admissible_bytes_ == 0 || (partition != nullptr && last_host(*partition).holds_too_much()))
         return done({0, topic, cluster::AppendOutcome::kBusy, {}});
+    if (const std::optional<std::uint64_t> window = low_follower_window(topic)) {
+        if (low_follower_bytes_ > *window)
+            return done({0, topic, cluster::AppendOutcome::kBusy, {}});
+        low_follower_bytes_ += batch.data.size();
+        done = [this, size = batch.data.size(),
+                inner = std::move(done)](const cluster::AppendDone& result) {
+            low_follower_bytes_ -= size;
+            inner(result);
+        };
+    }
+    admissible_bytes_ -= std::min<std::uint64_t>(admissible_bytes_, batch.data.size());
     node_->append(appends_.add(std::move(done)), topic, std::move(batch));
 }
 
 std::optional<Offset> SegmentHost::append_now(cluster::TopicId topic, const cluster::Batch& batch) {
     const std::optional<cluster::DirectAppend> direct = node_->plan_direct(topic, batch);
-    if (!direct || !store_of(direct->key).write_now(*direct, batch)) return {};
+    if (!direct) return {};
+    StoreHost& host = stores_.host_of(direct->key);
+    if (host.store().budget().is_full() || !host.store().write_now(*direct, batch)) return {};
+    host.count_written(batch.data.size());
     node_->appended(*direct, batch);
     if (options_.trace != nullptr && options_.trace->is_on()) {
         options_.trace->staged(topic, direct->offset + batch.records);

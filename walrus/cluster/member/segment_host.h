@@ -82,6 +82,7 @@ public:
     void set_broker_disk_status(cluster::DiskStatus worst) { node_->set_disk_status(worst); }
     void set_voters(const std::vector<cluster::NodeId>& voters) { node_->set_voters(voters); }
     void set_conditions(const cluster::BrokerConditions& all) { node_->set_conditions(all); }
+    void report_disks(const cluster::DiskReport& report) { node_->report_disks(report); }
     // kCorruption: no message of `from`; it was dropped.
     Status receive(net::PeerId from, const Payload& frame);
     // Takes a message of another shard of this broker.
@@ -116,6 +117,9 @@ public:
     bool out_of_space(const cluster::Topic& partition) const {
         return full_stores_ > 0 && last_host(partition).store().out_of_space();
     }
+    // Fails with kNoSpace if the partition's records would go to a full disk of this broker, or if
+    // the ack quorum needs a follower with a full disk.
+    Status check_disk_budget(const cluster::Topic& partition) const;
     // Returns true if a store has run out of space since the last call.
     bool take_space_loss() {
         return std::exchange(reported_full_stores_, full_stores_) < full_stores_;
@@ -149,6 +153,11 @@ private:
     void trace_copy(const cluster::Message& message) const;
     // Returns true if the message would start a replica for which there is no capacity.
     bool exceeds_capacity(const cluster::Message& message) const;
+    // Returns true if the message has records for a full disk that must not use its reserve.
+    bool exceeds_disk_budget(const cluster::Message& message) const;
+    // Returns how many unacknowledged bytes this shard may have for partitions like this one, or
+    // nothing if no follower of the partition has a low disk.
+    std::optional<std::uint64_t> low_follower_window(cluster::TopicId id) const;
     void read_for_peer(const cluster::DiskRead& request);
     void answer(const std::vector<cluster::AppendDone>& dones, SegmentEffects& effects);
     void answer(const std::vector<cluster::ReadDone>& dones, SegmentEffects& effects);
@@ -171,6 +180,10 @@ private:
     const StoreHost* slowest_ = &stores_.at(0);
     std::size_t full_stores_ = 0;
     std::size_t reported_full_stores_ = 0;
+    bool has_full_disk_ = false;  // Some store's budget was used up at the last work().
+    // append() accepts this many bytes until the next work(), so that a burst spares the reserve.
+    std::uint64_t admissible_bytes_ = UINT64_MAX;
+    std::uint64_t low_follower_bytes_ = 0;  // The part of low_follower_window() that is in use.
     std::unique_ptr<cluster::Output> spare_output_;  // Memory for the next output.
     std::unique_ptr<cluster::SegmentNode> node_;
     std::optional<ReplicaMover> mover_;

@@ -74,6 +74,7 @@ replica_store::Options replica_store_options(const MemberOptions& options, std::
     store.file_size_bytes = options.log_file_bytes;
     store.ring_size_bytes = options.ring_size_bytes;
     store.max_replicas = options.max_segment_replicas;
+    store.disk_reserve_bytes = options.disk_reserve_bytes;
     store.read_cache = options.read_cache;
     store.read_ahead_bytes = options.read_ahead_bytes;
     store.sort_percent = options.sort_percent;

@@ -4,13 +4,14 @@ set(cluster_metadata_sources
   command_codec.cc dedup_table.cc metadata.cc placement.cc snapshot_codec.cc state_check.cc
   group_index.cc note_budget.cc racks.cc partial_state.cc apply/apply_remote.cc remote_log.cc
   share_state.cc apply/apply_topic_records.cc topics/partition_config.cc
-  topics/partition_names.cc topics/topic_lookup.cc removed_brokers.cc)
+  topics/partition_names.cc topics/topic_lookup.cc removed_brokers.cc
+  disk_reports.cc)
 
 walrus_room(cluster_metadata
   HEADERS leader_rotation.h reassignment.h segment_list.h sparse_segment.h
           cluster_state.h cluster_version.h command.h command_codec.h command_result.h dedup_table.h
           metadata.h metadata_fields.h mutants.h placement.h snapshot_codec.h types.h
-          group_index.h note_budget.h snapshot_map.h
+          group_index.h note_budget.h snapshot_map.h disk_reports.h
           segment_cursor.h racks.h start_offset.h partial_state.h remote_log.h share_state.h
           output_status.h removed_brokers.h
           topics/partition_config.h topics/partition_names.h topics/topic_lookup.h

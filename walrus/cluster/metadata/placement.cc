@@ -171,6 +171,7 @@ std::optional<NextSegment> place_segment(const ClusterData& data, const Placemen
         std::ranges::find_if(live, [&](const Node* node) { return node->id == request.leader; });
     if (wanted != live.end()) leader = *wanted;
 
+    const DiskReports& disks = request.conditions.disks;
     KnownLoads estimate;
     const NodeLoads& loads = request.loads == nullptr ? estimate.at(0, data) : *request.loads;
     NextSegment next{
@@ -182,8 +183,9 @@ std::optional<NextSegment> place_segment(const ClusterData& data, const Placemen
             const bool is_preferred = id == request.move.to || (had_it && id != request.move.from);
             const NodeLoad load = load_of(loads, id);
             return std::tuple(node != leader, rank_of(pinned, id), request.conditions.is_sick(id),
-                              replicas_in_rack_of(data, next.replicas, id), !is_preferred,
-                              load.open_replicas, load.copies, id);
+                              disks.has_full_disk(id), replicas_in_rack_of(data, next.replicas, id),
+                              disks.has_low_disk(id), !is_preferred, load.open_replicas,
+                              load.copies, id);
         });
         next.replicas.push_back({(*best)->id, (*best)->disk});
         live.erase(best);
@@ -199,7 +201,7 @@ std::optional<NextSegment> place_segment(const ClusterData& data, const Placemen
 
 std::optional<ReplicaId> place_copy(const ClusterData& data, const Segment& segment,
                                     const NodeLoads& loads, const std::vector<NodeId>& asked,
-                                    const Segment* home) {
+                                    const Segment* home, const DiskReports& disks) {
     std::vector<ReplicaId> staying = segment.replicas;
     std::erase_if(staying, [&](const ReplicaId& replica) {
         return !is_live_copy(data, replica) ||
@@ -216,6 +218,7 @@ std::optional<ReplicaId> place_copy(const ClusterData& data, const Segment& segm
         const ReplicaId* held = segment.replica(node->id);
         if (held != nullptr && held->disk == node->disk) continue;
         if (std::ranges::find(asked, node->id) != asked.end()) continue;
+        if (!disks.has_space_for_copy(node->id, segment.bytes)) continue;
         if (best == nullptr || cost(node) < cost(best)) best = node;
     }
     if (best == nullptr) return {};

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "walrus/cluster/metadata/cluster_state.h"
+#include "walrus/cluster/metadata/disk_reports.h"
 #include "walrus/cluster/metadata/racks.h"
 
 namespace walrus::cluster {
@@ -36,6 +37,7 @@ struct BrokerConditions {
     std::vector<NodeId> full = {};  // Their disks have no space.
     std::vector<NodeId> sick = {};  // They get a replica only if no other broker can take it.
     std::vector<NodeId> on_probation = {};  // Their turns to lead are skipped, if possible.
+    DiskReports disks = {};
 
     bool is_sick(NodeId node) const { return std::ranges::count(sick, node) > 0; }
 };
@@ -44,7 +46,8 @@ struct BrokerConditions {
 // The other replicas go to as many racks as possible.  Within that rule, they are preferably those
 // of `previous` that are live (they have the producers' state and warm caches), and then the
 // brokers with the fewest open replicas.  Nothing: fewer live nodes than the configuration's
-// min_ack.
+// min_ack.  Brokers with a full disk come last, and those with a low disk last within the rack
+// rule.
 struct PlacementRequest {
     const TopicConfig& config;
     const Segment* previous = nullptr;  // Null for a new topic.
@@ -84,10 +87,10 @@ bool leans_on_draining(const ClusterData& data, const Topic& topic);
 
 // A live node without a copy of the segment, and not in `asked`, in the rack with the fewest of its
 // live replicas, then with a replica of `home`, and then with the fewest copies; nothing if there
-// is none.
+// is none.  Brokers without space for the segment are left out.
 std::optional<ReplicaId> place_copy(const ClusterData& data, const Segment& segment,
                                     const NodeLoads& loads, const std::vector<NodeId>& asked = {},
-                                    const Segment* home = nullptr);
+                                    const Segment* home = nullptr, const DiskReports& disks = {});
 
 // An estimate of node_loads() for a caller that places many segments.  The segments are counted
 // again every few seconds, a limited number per tick, and later placements are added.

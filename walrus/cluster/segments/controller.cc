@@ -93,6 +93,7 @@ void Controller::tick(std::uint64_t wall_ms, Output& out) {
     failovers_->tick(wall_ms, out);
     notice_nodes(out);
     if (due(options_.propose_ticks)) watch_nodes(out);  // Proposals get lost.
+    repairs_.set_disks(health_.disks());
     repairs_.tick(ticks_, wall_ms, out);
     balance(out);
 }
@@ -123,7 +124,7 @@ void Controller::balance(Output& out) {
 void Controller::balance_followers(Output& out) {
     if (!follower_balance_->advance(state_.data())) return;
     for (const MoveFollower& move : follower_balance_->moves()) {
-        if (!health_.may_lead(move.to)) continue;
+        if (!health_.may_lead(move.to) || health_.disks().has_low_disk(move.to)) continue;
         if (const Segment* segment = state_.segment(move.key))
             out.messages.push_back({self_, segment->leader.node, move});
         is_balancing_unfinished_ = true;

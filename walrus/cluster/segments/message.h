@@ -11,6 +11,7 @@
 #include <variant>
 #include <vector>
 
+#include "walrus/cluster/metadata/disk_reports.h"
 #include "walrus/cluster/metadata/types.h"
 #include "walrus/records/batch.h"
 
@@ -219,10 +220,10 @@ struct HealthHeartbeat {
     bool operator==(const HealthHeartbeat&) const = default;
 };
 
-using MessageBody =
-    std::variant<AppendRequest, AppendReply, FenceRequest, FenceReply, ReadRequest, ReadReply,
-                 ConfirmRequest, ConfirmReply, ProducersRequest, ProducersReply, NodeHeartbeat,
-                 CopyRequest, HandOver, LaggingFollowers, MoveFollower, HealthHeartbeat>;
+using MessageBody = std::variant<AppendRequest, AppendReply, FenceRequest, FenceReply, ReadRequest,
+                                 ReadReply, ConfirmRequest, ConfirmReply, ProducersRequest,
+                                 ProducersReply, NodeHeartbeat, CopyRequest, HandOver,
+                                 LaggingFollowers, MoveFollower, HealthHeartbeat, DiskReport>;
 
 struct Message {
     NodeId from = kNobody;

@@ -27,6 +27,7 @@ std::vector<MessageBody> one_of_each_message() {
         LaggingFollowers{{2, 3}},
         MoveFollower{{1, 2}, 3, 4},
         HealthHeartbeat{1, 2, true, {3, true}, 4, {{5, 6}}, {7}},
+        DiskReport{1, 2, true, true, false, true, {3, 4}},
     };
 }
 

@@ -59,6 +59,11 @@ void fields(Io& io, Like<Io, HealthHeartbeat>& v) {
     io(v.stuck_ticks, v.silent_ticks, v.down);
 }
 template <class Io>
+void fields(Io& io, Like<Io, DiskReport>& v) {
+    io(v.stored_bytes, v.copy_headroom_bytes, v.is_any_low, v.is_any_full, v.are_all_full);
+    io(v.accepts_leaders, v.full_partitions);
+}
+template <class Io>
 void fields(Io& io, Like<Io, CopyRequest>& v) {
     io(v.key);
 }

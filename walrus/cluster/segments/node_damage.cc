@@ -133,7 +133,8 @@ bool SegmentNode::must_rebuild_in_place(TopicId id, const Segment& segment) cons
 
 // Of the same node until it has it: nothing is counted as placed.
 void SegmentNode::ask_for_another(const SegmentKey& key, const Segment& segment) {
-    const auto target = place_copy(state_.data(), segment, loads_.at(ticks_, state_.data()));
+    const auto target =
+        place_copy(state_.data(), segment, loads_.at(ticks_, state_.data()), {}, nullptr, disks());
     if (target) send(target->node, CopyRequest{key});
 }
 

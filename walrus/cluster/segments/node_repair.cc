@@ -15,7 +15,8 @@ RepairReceiver::Host SegmentNode::repair_host() {
             .find = [this](const SegmentKey& key) { return replica(key); },
             .prepare = [this](const SegmentKey& key,
                               const Segment& segment) { return prepare_copy(key, segment); },
-            .discard = [this](const SegmentKey& key) { drop_copies(key.topic); }};
+            .discard = [this](const SegmentKey& key) { drop_copies(key.topic); },
+            .headroom = [this](const SegmentKey& key) { return options_.copy_headroom(key); }};
 }
 
 void SegmentNode::handle(NodeId, const CopyRequest& body) {

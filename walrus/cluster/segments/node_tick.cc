@@ -6,6 +6,7 @@
 #include "walrus/cluster/metadata/placement.h"
 #include "walrus/cluster/metadata/reassignment.h"
 #include "walrus/cluster/metadata/share_state.h"
+#include "walrus/cluster/segments/health/space_rollover.h"
 #include "walrus/cluster/segments/rollover.h"
 #include "walrus/cluster/segments/segment_node.h"
 
@@ -47,6 +48,13 @@ void SegmentNode::send_heartbeats() {
         body.emplace<HealthHeartbeat>(health().heartbeat()).boot = options_.boot;
     for (const auto& [id, node] : state_.data().nodes)
         if (id != options_.id && node.state != NodeState::kRemoved) send(id, body);
+}
+
+void SegmentNode::report_disks(const DiskReport& report) {
+    handle(options_.id, report);
+    if (state_.cluster_version() < kClusterVersion7) return;
+    for (const auto& [id, node] : state_.data().nodes)
+        if (id != options_.id && node.state != NodeState::kRemoved) send(id, report);
 }
 
 void SegmentNode::wake(Reign& reign) {
@@ -202,7 +210,13 @@ void SegmentNode::roll_over_if_due(Reign& reign, const Topic& topic, bool lacks_
     limits.max_records = last.max_records;
     limits.max_age_ms = segment_max_age_ms(topic.config);
     const auto reason = why_roll_over(limits, usage, wall_ms_);
-    if (!reason) return;
+    if (!reason) {
+        const NodeId successor =
+            leader_after_space_rollover(state_.data(), topic, leader.end(), conditions_);
+        if (successor == kNobody) return;
+        if (!reign.is_handed_over) reign.successor = successor;
+        return begin_rollover(reign, topic);
+    }
     reign.has_replica_trouble = reason == RolloverReason::kReplicaTrouble;
     // Whoever sets Kafka's segment.ms or segment.bytes does not expect leaders to move by it.  And
     // unless this broker's own replica is in trouble, another leader would be no better.

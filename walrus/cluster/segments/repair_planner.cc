@@ -22,6 +22,8 @@ constexpr std::size_t kMaxDispatches = 512;
 // A proposal that has not been applied by then is left to the next scan.
 constexpr std::uint64_t kRemovalTimeoutTicks = 20;
 constexpr std::uint32_t kMaxRepeatTicks = 200;
+// Retention is applied at this interval while a disk is full.
+constexpr std::uint64_t kFullDiskRetentionTicks = 10;
 
 CopySchedule empty_schedule(const RepairPlanner::Options& options) {
     return {options.repair, std::min(options.monitor_ticks, kMaxRepeatTicks)};
@@ -101,7 +103,8 @@ void RepairPlanner::tick(std::uint64_t tick, std::uint64_t wall_ms, Output& out)
         request_scan();
 
     const bool is_due = ticks_ % options_.monitor_ticks == 0;
-    if (is_due) retention_.start_pass();
+    if (is_due || (disks_.is_any_full() && ticks_ % kFullDiskRetentionTicks == 0))
+        retention_.start_pass();
     retention_.tick(wall_ms, out);
     // An idle scan is abandoned for a fast one.  A fast scan always ends, however often it is due.
     const bool is_fast = needs_fast_scan_ || !decommissioning_.empty();
@@ -222,17 +225,20 @@ std::vector<NodeId> RepairPlanner::choose_targets(const Topic& topic, const Segm
         missing = std::max(missing, missing_without_leaving(topic, segment));
     if (missing == 0) {
         const NodeId target = balancer_.target(topic, segment);
-        return target == kNobody ? std::vector<NodeId>() : std::vector{target};
+        return target == kNobody || !disks_.has_space_for_copy(target, segment.bytes)
+                   ? std::vector<NodeId>()
+                   : std::vector{target};
     }
     std::vector<NodeId> targets = schedule_.targets({topic.id, segment.number});
     std::erase_if(targets, [&](NodeId id) {
         const Node* node = state_.node(id);
-        return node == nullptr || node->state != NodeState::kLive || segment.has_replica(id);
+        return node == nullptr || node->state != NodeState::kLive || segment.has_replica(id) ||
+               !disks_.has_space_for_copy(id, std::min<std::uint64_t>(segment.bytes, 1));
     });
     targets.resize(std::min(targets.size(), missing));
     NodeLoads& loads = loads_ ? *loads_ : counted_;
     while (targets.size() < missing) {
-        const auto target = place_copy(data, segment, loads, targets, home_segment(topic));
+        const auto target = place_copy(data, segment, loads, targets, home_segment(topic), disks_);
         if (!target) break;
         ++loads[target->node].copies;
         targets.push_back(target->node);

@@ -43,6 +43,7 @@ public:
     // Checks the segment that a command has named.
     void update(const SegmentKey& key, Output& out);
     void tick(std::uint64_t tick, std::uint64_t wall_ms, Output& out);
+    void set_disks(const DiskReports& disks) { disks_ = disks; }
 
     // Starts a fast scan at the next tick, or after the scan that is running.
     void request_scan() { is_scan_requested_ = needs_fast_scan_ = true; }
@@ -83,6 +84,7 @@ private:
     const ClusterState& state_;
     std::uint64_t ticks_ = 0;
     CopySchedule schedule_;
+    DiskReports disks_;
     RetentionPlanner retention_;
     DiskBalancer balancer_{state_};
     std::set<SegmentKey> removals_;  // Segments with surplus replicas.

@@ -233,6 +233,11 @@ void SegmentNode::handle(NodeId from, HealthHeartbeat body) {
     controller_.health().on(from, std::move(body));
 }
 
+void SegmentNode::handle(NodeId from, DiskReport body) {
+    controller_.health().on(from, std::move(body));
+    conditions_.disks = health().disks();
+}
+
 void SegmentNode::handle(NodeId from, const LaggingFollowers& body) {
     absent_.on(from, body);
     if (std::ranges::count(body.followers, from) > 0) controller_.health().withhold_leaders(from);

@@ -71,6 +71,10 @@ struct SegmentNodeOptions {
     // Returns true if the store lacks this replica, and a disk that is offline may have it.  Such a
     // replica has lost its promises.  The function is null if no disk can go offline.
     std::function<bool(const SegmentKey&)> is_lost = {};
+    // Returns how many bytes background copies may still write to the disk of this replica.
+    std::function<std::uint64_t(const SegmentKey&)> copy_headroom = [](const SegmentKey&) {
+        return UINT64_MAX;
+    };
     bool is_main_shard = true;  // Only the main shard sends heartbeats and can be the controller.
 };
 
@@ -95,6 +99,9 @@ public:
     void set_voters(const std::vector<NodeId>& voters) { controller_.health().set_voters(voters); }
     // The driver passes the main shard's ClusterHealth::conditions() to the other shards.
     void set_conditions(const BrokerConditions& conditions) { conditions_ = conditions; }
+    // Sends this broker's report to all brokers.  The driver calls it on the main shard.
+    void report_disks(const DiskReport& report);
+    const DiskReports& disks() const { return conditions_.disks; }
 
     void step(Message message);
     // One unit of time passed.
@@ -199,6 +206,7 @@ private:
     void handle(NodeId from, const MoveFollower& body);
     void handle(NodeId from, const LaggingFollowers& body);
     void handle(NodeId from, HealthHeartbeat body);
+    void handle(NodeId from, DiskReport body);
 
     // Acts if a broker has registered or changed its state since the last call.
     void nodes_changed();

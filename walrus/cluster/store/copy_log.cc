@@ -46,9 +46,10 @@ Result<Offset> CopyLog::append(const Frame& frame) {
     // A weaker class acknowledges inside the call, and nobody may wait there for room.
     const bool looks_itself = driver_ != nullptr || !is_disk();
     const WorkingFor self(looks_itself ? this : nullptr);
-    const auto ticket = wal_->append_joined_async(
-        frame.topic, frame.heads, frame.rests, {&on_ack, this},
-        looks_itself || is_shared_ ? wal::WhenFull::kRefuse : wal::WhenFull::kWait, frame.crcs);
+    auto when_full = looks_itself || is_shared_ ? wal::WhenFull::kRefuse : wal::WhenFull::kWait;
+    if (frame.is_urgent) when_full = wal::WhenFull::kUseReserve;
+    const auto ticket = wal_->append_joined_async(frame.topic, frame.heads, frame.rests,
+                                                  {&on_ack, this}, when_full, frame.crcs);
     if (!ticket) return ticket.error();
     ++sent_count_;
     return ticket->first_offset;

@@ -59,6 +59,7 @@ public:
         std::span<const std::optional<std::uint32_t>> crcs;  // Of the rests.
         Done done = {};          // Reported when it is durable; of ticket 0: never.
         bool must_last = false;  // Also where the class promises less.
+        bool is_urgent = false;  // It may use the WAL's reserve.
     };
     // Appends it, and says where its first record is.  kBusy, kNoSpace: nothing was appended.
     Result<Offset> send(const Frame& frame);

@@ -102,11 +102,11 @@ Result<std::unique_ptr<ReplicaStore>> ReplicaStore::open(Options given) {
 
 Status ReplicaStore::open_log() {
     const wal::Options of_disk = wal::with_real_seams(log_options(options_));
-    shared_ = std::make_shared<Shared>(of_disk, options_.directory);
+    shared_ = std::make_shared<Shared>(of_disk, options_);
     Status opened = shared_->wals.open();
     const bool damaged = !opened && opened.error().code == Errc::kCorruption;
     if (damaged && mutant_on(Mutant::kDamageIsATornTail)) {
-        shared_ = std::make_shared<Shared>(of_disk, options_.directory);
+        shared_ = std::make_shared<Shared>(of_disk, options_);
         static_cast<void>(wal::repair(of_disk));
         opened = shared_->wals.open();
     }
@@ -378,7 +378,7 @@ Result<ReplicaStore::Copy*> ReplicaStore::copy_for(const cluster::SegmentKey& ke
     return &copy;
 }
 
-Status ReplicaStore::submit(const Frame& frame) {
+Status ReplicaStore::submit(const Frame& frame, bool is_urgent) {
     heads_.clear();
     rests_.clear();
     crcs_.clear();
@@ -400,7 +400,8 @@ Status ReplicaStore::submit(const Frame& frame) {
                               .rests = rests_,
                               .crcs = crcs_,
                               .done = frame.done,
-                              .must_last = frame.must_last});
+                              .must_last = frame.must_last,
+                              .is_urgent = is_urgent});
     if (!at) return at.error();
     if (!std::holds_alternative<cluster::RemoveCopy>(frame.operation)) {
         note_sent(copy, frame, *at);

@@ -75,7 +75,8 @@ struct Options {
     env::Env* env = nullptr;
     Clock* clock = nullptr;
     Random* random = nullptr;
-    bool sparse_files = false;  // See wal::Options.
+    bool sparse_files = false;             // See wal::Options.
+    std::uint64_t disk_reserve_bytes = 0;  // See DiskBudget.
 };
 
 // The WAL records that hold a replica.  `log` lives as long as the store.
@@ -178,6 +179,13 @@ public:
     bool out_of_space() const { return !space_; }
     // kNoSpace, with the cause, while writes wait for space.
     const Status& space() const { return space_; }
+    // Lets removals and promises overtake the writes of other replicas that wait for space.  The
+    // waiting writes of a removed replica are discarded, and their cost is reported with the
+    // removal.
+    void submit_urgent_writes();
+    // All parts share these two.
+    StoreWals& wals() const { return shared_->wals; }
+    const DiskBudget& budget() const { return shared_->wals.budget(); }
 
     // --- the limit on replicas (replica_limit.h) ---
     ReplicaUsage usage() const;
@@ -332,8 +340,8 @@ private:
 
     // What all parts of a store have in common.
     struct Shared {
-        Shared(wal::Options of_disk, std::string directory)
-            : wals(std::move(of_disk), std::move(directory)) {}
+        Shared(wal::Options of_disk, const Options& options)
+            : wals(std::move(of_disk), options.directory, options.disk_reserve_bytes) {}
 
         StoreWals wals;
         std::unique_ptr<CheckpointFile> checkpoint_file;
@@ -387,7 +395,7 @@ private:
     void split(const cluster::DiskWrite& write, cluster::StoreBatches& store);
     void submit_waiting();
     void submit_frames();
-    Status submit(const Frame& frame);
+    Status submit(const Frame& frame, bool is_urgent = false);
     Result<Copy*> copy_for(const cluster::SegmentKey& key, cluster::Durability kept);
     void note_sent(Copy& copy, const Frame& frame, Offset at);
     void add_garbage(Removed removed);

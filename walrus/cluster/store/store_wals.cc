@@ -30,6 +30,7 @@ Status StoreWals::add(Durability durability) {
     wal::Options options = of_disk_;
     options.durability = class_of(durability);
     options.data_dir = directory_of(durability);
+    options.space_pressure = &budget_.pressure();
     auto wal = wal::Wal::open(options);
     if (!wal) return std::move(wal).error();
     wals_.push_back(*std::move(wal));
@@ -86,6 +87,40 @@ std::vector<std::pair<std::string, wal::Stats>> StoreWals::stats() const {
 void StoreWals::request_catalogs() const {
     for (const Durability each : kDurabilityClasses)
         if (wal::Wal* const found = find(each)) wal::request_topic_catalog(*found);
+}
+
+wal::SpaceUsage StoreWals::space_usage() const {
+    wal::SpaceUsage sum;
+    for (const Durability each : kDurabilityClasses) {
+        const wal::Wal* const found = find(each);
+        if (found == nullptr) continue;
+        const wal::SpaceUsage usage = wal::space_usage(*found);
+        sum.last_file_lsn += usage.last_file_lsn;
+        sum.live_bytes += usage.live_bytes;
+        sum.changes_started += usage.changes_started;
+        sum.changes_finished += usage.changes_finished;
+    }
+    return sum;
+}
+
+wal::WritePosition StoreWals::position() const {
+    wal::WritePosition sum;
+    for (const Durability each : kDurabilityClasses) {
+        const wal::Wal* const found = find(each);
+        if (found == nullptr) continue;
+        const wal::WritePosition at = wal::write_position(*found);
+        sum.end_lsn += at.end_lsn;
+        sum.file_lsn += at.file_lsn;
+    }
+    return sum;
+}
+
+bool StoreWals::measure(const std::function<env::DiskSpace()>& disk_space, bool is_forced) {
+    const std::uint64_t finished_before = space_usage().changes_finished;
+    const DiskMeasurement measurement{disk_space(), space_usage(), position()};
+    if (measurement.usage.changes_started != finished_before && !is_forced) return false;
+    budget_.update(measurement);
+    return true;
 }
 
 Status StoreWals::note_run() {

@@ -16,6 +16,7 @@
 #include "walrus/base/result.h"
 #include "walrus/cluster/metadata/types.h"
 #include "walrus/cluster/store/copy_log.h"
+#include "walrus/cluster/store/disk_budget.h"
 #include "walrus/cluster/store/run_note.h"
 #include "walrus/wal/wal.h"
 
@@ -29,8 +30,10 @@ class StoreWals {
 public:
     // `of_disk` has the options and the seams of the WAL of class disk.  The other WALs are in
     // directories beside it, in `store`.
-    StoreWals(wal::Options of_disk, std::string store)
-        : of_disk_(std::move(of_disk)), store_(std::move(store)) {}
+    StoreWals(wal::Options of_disk, std::string store, std::uint64_t reserve_bytes)
+        : of_disk_(std::move(of_disk)),
+          store_(std::move(store)),
+          budget_(of_disk_.file_size, reserve_bytes) {}
 
     // Opens the WAL of class disk, and the others that exist.
     Status open();
@@ -53,13 +56,21 @@ public:
     void request_catalogs() const;
     Status close();
 
+    DiskBudget& budget() { return budget_; }
+    // Passes the result of `disk_space` to the budget, and may block.  Returns false without an
+    // update if a WAL has allocated or freed a file meanwhile, unless `is_forced`.
+    bool measure(const std::function<env::DiskSpace()>& disk_space, bool is_forced);
+    wal::WritePosition position() const;
+
 private:
     Status add(cluster::Durability durability);
     std::string directory_of(cluster::Durability durability) const;
     Status note_run();
+    wal::SpaceUsage space_usage() const;
 
     const wal::Options of_disk_;
     const std::string store_;
+    DiskBudget budget_;
     std::mutex mutex_;  // It is held while a WAL or a writer is added.
     RunNote note_ = {};
     bool went_down_ = false;  // The host has crashed since the WALs were last written.

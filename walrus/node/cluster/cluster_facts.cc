@@ -61,6 +61,7 @@ bool ClusterCount::go_on() {
     const auto visit = [&](const cluster::Topic& topic, const cluster::Segment& segment) {
         count(state, topic, segment, facts_);
         if (!cluster::is_disposable(state, topic, segment)) racks_.visit(topic, segment);
+        space_.visit(topic, segment);
         if (&segment != &topic.last()) return 1U;
         ++facts_.topics;
         const bool is_open = segment.state == cluster::SegmentState::kOpen;
@@ -72,6 +73,8 @@ bool ClusterCount::go_on() {
     if (cursor_.advance(state.data(), kSegmentsPerTurn, visit)) return true;
     count_nodes();
     facts_.rack_risks = racks_.risks();
+    facts_.disk_shortages = space_.shortages();
+    facts_.worst_loss = space_.worst_loss();
     return false;
 }
 

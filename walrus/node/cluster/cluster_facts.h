@@ -8,7 +8,9 @@
 #include "walrus/cluster/member/member.h"
 #include "walrus/cluster/metadata/metadata.h"
 #include "walrus/cluster/metadata/segment_cursor.h"
+#include "walrus/cluster/segments/health/cluster_health.h"
 #include "walrus/node/cluster/rack_check.h"
+#include "walrus/node/cluster/space_check.h"
 
 namespace walrus::node {
 
@@ -36,6 +38,8 @@ struct ClusterFacts {
     std::map<cluster::NodeId, std::uint64_t> copies = {};
     std::map<cluster::NodeId, BrokerShare> shares = {};
     std::vector<std::string> rack_risks = {};
+    std::vector<std::string> disk_shortages = {};
+    LossEstimate worst_loss = {};
     ReplicaTotal to_repair = {};  // Missing replicas that can be created now.
     ReplicaTotal draining = {};   // Replicas of sealed segments on draining brokers.
 };
@@ -55,6 +59,7 @@ private:
     const member::ClusterMember& member_;
     cluster::SegmentCursor cursor_;
     RackCheck racks_{member_.state(), member_.metadata_facts().voters};
+    SpaceCheck space_{member_.state(), member_.health().disks()};
     ClusterFacts facts_;
 };
 

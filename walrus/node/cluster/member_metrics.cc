@@ -65,6 +65,30 @@ void add_peer_metrics(Exposition& out, const net::PeerTransport& transport) {
         out.sample({}, static_cast<double>(end_s));
 }
 
+void add_disk_budget_metrics(Exposition& out, const member::ClusterMember& member,
+                             const ClusterFacts& facts) {
+    const replica_store::DiskBalance balance = member.disk_balance();
+    out.one("walrus_disk_available_bytes", kGauge,
+            "Free bytes plus empty WAL files on the disk of this broker that is closest to its "
+            "reserve.",
+            balance.available_bytes);
+    out.one("walrus_disk_reserve_bytes", kGauge,
+            "Producers are rejected when walrus_disk_available_bytes falls below this value.",
+            balance.reserve_bytes);
+    out.one("walrus_disk_low", kGauge,
+            "1 while repair and replica moves to a disk of this broker are paused for lack of "
+            "space, otherwise 0.",
+            member.health().disks().has_low_disk(member.identity().node) ? 1 : 0);
+    out.one("walrus_broker_loss_needed_bytes", kGauge,
+            "Estimated disk space that repair needs to replace the replicas of one broker, for the "
+            "broker whose loss leaves the least space.",
+            facts.worst_loss.needed_bytes);
+    out.one("walrus_broker_loss_available_bytes", kGauge,
+            "Disk space that repair may use on the other brokers after the loss that "
+            "walrus_broker_loss_needed_bytes describes.",
+            facts.worst_loss.available_bytes);
+}
+
 }  // namespace
 
 std::string MemberAdmin::metrics(const ClusterFacts& facts) const {
@@ -119,6 +143,7 @@ std::string MemberAdmin::metrics(const ClusterFacts& facts) const {
             "Number of partitions that this broker is moving between its data directories.",
             directories.moving_partitions);
     add_repair_metrics(out, member_, facts);
+    add_disk_budget_metrics(out, member_, facts);
     add_scrub_metrics(out, member_.scrub_status());
     out.one("walrus_cluster_version", kGauge,
             "Cluster version in effect, which decides the formats that the brokers write.",

@@ -70,6 +70,15 @@ Json segment_json(const std::string& topic, cluster::TopicId id, const cluster::
     return json;
 }
 
+Json loss_json(const LossEstimate& loss) {
+    if (loss.needed_bytes == 0) return nullptr;
+    return {{"node_id", loss.node},
+            {"needed_bytes", loss.needed_bytes},
+            {"available_bytes", loss.available_bytes},
+            {"fits", loss.fits()},
+            {"message", loss.text()}};
+}
+
 Json link_json(const net::PeerStatus* link) {
     if (link == nullptr) return nullptr;
     return {{"address", link->address},
@@ -134,7 +143,7 @@ public:
           is_lost_(member.controller() == cluster::kNobody),
           is_fenced_(member.health().is_fenced()),
           sick_(member.health_report().sick()),
-          check_(member.state(), member.metadata_facts().voters, node) {}
+          check_(member.state(), member.metadata_facts().voters, node, member.health().disks()) {}
 
     bool gather() override {
         const cluster::Node* const node = member_.state().node(node_);
@@ -256,7 +265,10 @@ std::string MemberAdmin::nodes_json(const ClusterFacts& facts) const {
                          {"sealed_bytes", share.sealed_bytes},
                          {"link", link_json(found)}});
     }
-    return json_document({{"nodes", std::move(nodes)}, {"rack_risks", facts.rack_risks}});
+    return json_document({{"nodes", std::move(nodes)},
+                          {"rack_risks", facts.rack_risks},
+                          {"disk_shortages", facts.disk_shortages},
+                          {"broker_loss", loss_json(facts.worst_loss)}});
 }
 
 void MemberAdmin::operate(const OperationRequest& request, JsonCallback done) {

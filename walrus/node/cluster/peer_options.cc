@@ -43,10 +43,8 @@ member::MemberOptions member_options(const StorageParts& parts, const std::strin
     for (std::size_t i = 1; i < directories.size(); ++i)
         options.extra_directories.push_back(directories[i] + "/cluster");
     options.forgets_offline_stores = config.forget_offline_data_dirs;
-    options.free_bytes = [](const std::string& directory) {
-        const DiskSpace space = disk_space(directory);
-        return space.size_bytes == 0 ? UINT64_MAX : space.free_bytes;
-    };
+    if (!config.is_ephemeral) options.disk_space = &disk_space;
+    options.disk_reserve_bytes = config.disk_reserve_bytes;
     options.peer_address = peer_address;
     options.text_address = parts.text_address;
     options.kafka_address = parts.kafka_address;

@@ -24,8 +24,8 @@ bool stays_available(const cluster::TopicConfig& config, const cluster::Segment&
 }
 
 StopCheck::StopCheck(const cluster::ClusterState& state, const std::vector<cluster::NodeId>& voters,
-                     cluster::NodeId node)
-    : state_(state), node_(node), racks_(state, voters, node) {
+                     cluster::NodeId node, const cluster::DiskReports& disks)
+    : state_(state), node_(node), racks_(state, voters, node), space_(state, disks) {
     count_nodes(voters);
 }
 
@@ -74,6 +74,7 @@ bool StopCheck::go_on() {
             racks_.visit(topic, segment);
             worst_ = std::max(worst_, without_node(topic, segment));
         }
+        space_.visit(topic, segment);
         if (&segment != &topic.last()) return 1U;
         if (worst_ == Without::kWaits) waiting_.add(cluster::public_partition_name(topic));
         if (worst_ == Without::kWaitsAlways)
@@ -113,6 +114,8 @@ std::vector<std::string> StopCheck::notes() const {
     for (const std::string& risk : racks_.risks())
         notes.push_back(
             fmt::format("until this broker is back or its replicas are replaced, {}", risk));
+    if (const LossEstimate loss = space_.loss_of(node_); !loss.fits()) notes.push_back(loss.text());
+    for (std::string& shortage : space_.shortages(node_)) notes.push_back(std::move(shortage));
     return notes;
 }
 

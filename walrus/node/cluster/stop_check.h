@@ -13,6 +13,7 @@
 #include "walrus/cluster/metadata/cluster_state.h"
 #include "walrus/cluster/metadata/segment_cursor.h"
 #include "walrus/node/cluster/rack_check.h"
+#include "walrus/node/cluster/space_check.h"
 
 namespace walrus::node {
 
@@ -24,7 +25,7 @@ class StopCheck {
 public:
     // `state` outlives it.
     StopCheck(const cluster::ClusterState& state, const std::vector<cluster::NodeId>& voters,
-              cluster::NodeId node);
+              cluster::NodeId node, const cluster::DiskReports& disks = {});
 
     // For a turn of the loop: there may be very many topics.  False: all were looked at.
     bool go_on();
@@ -51,6 +52,7 @@ private:
     const cluster::ClusterState& state_;
     const cluster::NodeId node_;
     RackCheck racks_;
+    SpaceCheck space_;
     std::size_t others_ = 0;  // Nodes, whatever they do now.
     std::size_t others_serving_ = 0;
     std::size_t voters_ = 0;  // Of the metadata log.

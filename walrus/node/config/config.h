@@ -146,6 +146,7 @@ struct Config {
     std::uint32_t repair_concurrency = 4;
     std::uint64_t scrub_interval_ms = 604'800'000;
     std::uint64_t scrub_rate_bytes = 16 << 20;
+    std::uint64_t disk_reserve_bytes = 0;
     std::uint64_t max_segment_entries = 1'000'000;
     std::string rack;
     bool balance_replicas = true;

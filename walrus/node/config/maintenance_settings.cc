@@ -32,6 +32,12 @@ std::vector<Setting> maintenance_settings() {
             "scrub_rate_bytes",
             "Maximum bytes per second that the scrubber reads from all of this broker's disks. A "
             "read counts as at least 32 KiB. 0 means no limit."),
+        number<&Config::disk_reserve_bytes, 0, kOneTebibyte>(
+            "disk_reserve_bytes",
+            "Reject producers when less than this many bytes are available on a disk. The reserve "
+            "keeps deletions, failovers, offset commits and restarts working. 0 means two WAL "
+            "files, one file of the metadata log, and 1% of the space that the broker can use, up "
+            "to 16 GiB."),
         on_off<&Config::balance_replicas>(
             "balance_replicas",
             "Move replicas in the background, so that they are spread "

@@ -303,11 +303,18 @@ void Storage::retire_superseded() {
     superseded_.clear();
 }
 
+// A small checkpoint fits into the file that the WAL has prepared.
+std::uint64_t Storage::needed_free_bytes() const {
+    const std::uint64_t file_bytes = options_.file_size_bytes;
+    return snapshot().size_bytes + (state_.live_bytes() + file_bytes / 4) / file_bytes * file_bytes;
+}
+
 bool Storage::checkpoint_due() const {
     if (checkpoint_needed_) return true;
+    const std::uint64_t interval_bytes =
+        is_low_on_space_ ? options_.file_size_bytes / 4 : 2 * options_.file_size_bytes;
     // A log that grows by less than what is rewritten would cost more than it saves.
-    return end_ - checkpoint_end_ >=
-           std::max(2 * options_.file_size_bytes, 4 * state_.live_bytes());
+    return end_ - checkpoint_end_ >= std::max(interval_bytes, 4 * state_.live_bytes());
 }
 
 Status Storage::write_checkpoint(std::uint64_t boot, std::uint64_t max_bytes) {
@@ -395,7 +402,10 @@ Status Storage::move_head(Offset to) {
     if (options_.threading == wal::Threading::kBackground && options_.run_cleanup) {
         // The truncation waits for the disk.  A failed write poisons the WAL, which the next append
         // reports.  After any other failure, the next checkpoint reclaims the space.
-        clean_up([this, to] { static_cast<void>(wal_->truncate_head(kTopic, to)); });
+        clean_up([this, to, is_urgent = is_low_on_space_] {
+            if (wal_->truncate_head(kTopic, to) && is_urgent)
+                static_cast<void>(wal_->run_retention());
+        });
         return {};
     }
     WALRUS_RETURN_IF_ERROR(wal_->truncate_head(kTopic, to));

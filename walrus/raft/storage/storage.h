@@ -92,6 +92,11 @@ public:
     raft::Restored restored() const { return state_.restored(); }
     // For raft::Options::max_payload_bytes.
     std::uint64_t max_payload_bytes() const { return options_.file_size_bytes / 8; }
+    // While this is set, checkpoints are frequent enough for a short log to stay within two files.
+    void set_low_on_space(bool is_low) { is_low_on_space_ = is_low; }
+    bool is_low_on_space() const { return is_low_on_space_; }
+    // Returns the free disk space that the next snapshot and the checkpoint of a start need.
+    std::uint64_t needed_free_bytes() const;
 
     // Returns true if submit() and save() will neither write a checkpoint nor wait for earlier
     // writes.  Otherwise it writes one slice of the checkpoint, if the disk has caught up, and must
@@ -202,10 +207,11 @@ private:
     std::vector<std::string> frame_;  // Encoded records.
     std::uint64_t frame_bytes_ = 0;
     std::uint64_t last_frame_ = 0;
-    Offset frame_offset_;                    // Of the last frame's first record.
-    Lsn end_;                                // Of the last frame.
-    Lsn checkpoint_end_;                     // Of the last checkpoint.
-    bool checkpoint_needed_ = false;         // state_ is ahead of the log.
+    Offset frame_offset_;             // Of the last frame's first record.
+    Lsn end_;                         // Of the last frame.
+    Lsn checkpoint_end_;              // Of the last checkpoint.
+    bool checkpoint_needed_ = false;  // state_ is ahead of the log.
+    bool is_low_on_space_ = false;
     std::vector<std::uint64_t> superseded_;  // Snapshot files that the log may still name.
     std::deque<Chore> chores_;
     std::optional<Checkpoint> checkpoint_;

@@ -262,8 +262,10 @@ TEST_F(DisksTest, AMoveThatFillsItsDiskCanBeReversed) {
 }
 
 TEST_F(DisksTest, AMoveWaitsUntilItsSegmentFits) {
-    std::uint64_t free_bytes = 4 * members_.defaults().log_file_bytes;
-    members_.defaults().free_bytes = [&](const std::string&) { return free_bytes; };
+    std::uint64_t free_bytes = 2 * members_.defaults().log_file_bytes;
+    members_.defaults().disk_space = [&](const std::string& directory) {
+        return env::DiskSpace{directory.starts_with("second") ? free_bytes : 1 << 30, 1 << 30};
+    };
     make({1});
     const TopicId topic = create("t", single_config(), 0);
     Records written;
@@ -271,7 +273,7 @@ TEST_F(DisksTest, AMoveWaitsUntilItsSegmentFits) {
     ASSERT_TRUE(ask_to_move(1, topic, 1));
     members_.run_for(90'000);
     EXPECT_EQ(members_[1].locate(topic).directory, 0U);
-    free_bytes += 1000;
+    free_bytes *= 4;
     await_move(1, topic, 1);
     members_.kill(1);
 }

@@ -15,7 +15,6 @@ using cluster::SegmentKey;
 constexpr std::uint64_t kPieceBytes = 2 << 20;
 constexpr std::uint32_t kPlansPerTick = 256;
 constexpr std::uint32_t kTicksBetweenPasses = 5;
-constexpr std::uint64_t kSpareWalFiles = 4;          // A copy leaves space for so many.
 constexpr std::uint64_t kFullDiskPauseTicks = 1200;  // This is a minute by default.
 
 }  // namespace
@@ -116,18 +115,15 @@ void ReplicaMover::begin_copy(const SegmentKey& key) {
 }
 
 void ReplicaMover::read_piece(Copy& copy) {
+    // The headroom falls by whole WAL files, so only a new copy is compared with it.
+    const replica_store::DiskBudget& budget = parts_.stores.at(home_).store().budget();
+    const std::uint64_t needed_bytes = copy.copied.length == 0 ? copy.sealed_end.bytes : 1;
+    if (budget.balance().copy_headroom_bytes < needed_bytes) return pause_for_space();
     replica_store::ReplicaStore& source = parts_.stores.at(copy.from).store();
     const auto where = source.plan(copy.key, copy.copied.length, kPieceBytes);
     if (!where) return on_read_failure(copy.key, where.error());
     copy.is_reading = true;
-    // A full WAL could not even record the removal of the copy, so the copy must never fill it.
-    const std::uint64_t needed_bytes = kSpareWalFiles * parts_.options.log_file_bytes +
-                                       copy.sealed_end.bytes -
-                                       std::min(copy.sealed_end.bytes, copy.copied.bytes);
-    auto read = [&source, where = *where, needed_bytes, &options = parts_.options,
-                 target = parts_.stores.at(home_).store().options().directory]()
-        -> Result<replica_store::Found> {
-        if (options.free_bytes(target) < needed_bytes) return Error{Errc::kNoSpace, target};
+    auto read = [&source, where = *where]() -> Result<replica_store::Found> {
         Result<replica_store::Found> found = source.read(where);
         if (!found) return found;
         for (cluster::Batch& batch : found->batches)

@@ -19,6 +19,7 @@ ReplicaPlacement::ReplicaPlacement(const MemberOptions& options, const MemberFil
       has_several_stores_(stores.places.size() > 1),
       directories_(static_cast<std::uint32_t>(options.extra_directories.size() + 1)),
       stores_(stores.places),
+      levels_(stores.places.size()),
       spread_(options.id, directories_) {
     if (!has_several_stores_) return;
     for (StoredPlacement each : file.placement.value_or(std::vector<StoredPlacement>())) {
@@ -76,7 +77,13 @@ std::uint32_t ReplicaPlacement::choose_home(const cluster::ClusterState& state,
     }
     if (current != nullptr && stores_[current->store].is_online()) return current->store;
     const PartitionSpread::Role role = spread_.role_in(partition);
-    const auto is_usable = [this](std::uint32_t each) { return store_in(each).has_value(); };
+    replica_store::DiskLevel lowest = levels_.front();
+    for (std::uint32_t number = 1; number < stores_.size(); ++number)
+        if (stores_[number].is_online()) lowest = std::min(lowest, levels_[number]);
+    const auto is_usable = [&](std::uint32_t each) {
+        const std::optional<std::uint32_t> store = store_in(each);
+        return store && levels_[*store] == lowest;
+    };
     return store_in(spread_.least_used(role, role, is_usable)).value_or(0);
 }
 
@@ -189,6 +196,23 @@ DirectoryStatus ReplicaPlacement::status() const {
     for (std::uint32_t directory = 0; directory < directories_; ++directory)
         if (!store_in(directory)) status.offline.push_back(directory);
     return status;
+}
+
+void ReplicaPlacement::set_disk_level(std::uint32_t store, replica_store::DiskLevel level) {
+    const std::scoped_lock lock(mutex_);
+    levels_[store] = level;
+}
+
+std::vector<TopicId> ReplicaPlacement::partitions_on_full_disks() const {
+    const std::scoped_lock lock(mutex_);
+    std::vector<TopicId> found;
+    for (const auto& [id, entry] : entries_) {
+        const bool is_elsewhere = entry.counted && entry.counted->role != self_ &&
+                                  entry.counted->role != PartitionSpread::kFollower;
+        if (!is_elsewhere && levels_[entry.stored.store] == replica_store::DiskLevel::kFull)
+            found.push_back(id);
+    }
+    return found;
 }
 
 // --- recording ---

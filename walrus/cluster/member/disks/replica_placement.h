@@ -42,6 +42,10 @@ public:
                 std::uint32_t directory);
     ReplicaLocation locate(cluster::TopicId id) const;
     DirectoryStatus status() const;
+    // New partitions go to the stores with the lowest level.
+    void set_disk_level(std::uint32_t store, replica_store::DiskLevel level);
+    // Returns the partitions that this broker leads or follows on a full disk, in ascending order.
+    std::vector<cluster::TopicId> partitions_on_full_disks() const;
 
     // From now on, the member file records the placement, and further stores may fail.
     void start_recording();
@@ -108,6 +112,7 @@ private:
 
     mutable std::mutex mutex_;  // It guards the rest.
     std::vector<StorePlace> stores_;
+    std::vector<replica_store::DiskLevel> levels_;  // It has one element per store.
     PartitionSpread spread_;
     std::map<cluster::TopicId, Entry> entries_;
     std::map<cluster::TopicId, std::optional<MoveBacklog>> moving_;

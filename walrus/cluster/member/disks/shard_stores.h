@@ -35,6 +35,7 @@ public:
     // Returns the stores that have been opened, including those that have failed since.
     std::vector<const StoreHost*> opened() const;
     StoreHost& at(std::uint32_t number) const { return *hosts_[number]; }
+    std::size_t size() const { return hosts_.size(); }
     // Returns the online store that has the replica, or that has been given a write for it.
     std::optional<std::uint32_t> store_with(const cluster::SegmentKey& key) const;
     // Returns the replica's store.  If it has none, it returns the one that would take it, or else

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "walrus/base/log.h"
@@ -11,6 +12,7 @@ namespace walrus::member {
 namespace {
 
 constexpr std::uint64_t kMaintainTicks = 50;
+constexpr std::uint64_t kFullDiskMaintainTicks = 5;
 
 std::string_view limit_setting(const replica_store::ReplicaUsage& usage) {
     return usage.is_limited_by_wal ? "the cluster version to 3, or ring_size_bytes"
@@ -44,6 +46,7 @@ void StoreHost::write_to_store(cluster::DiskWrite&& write, std::uint64_t size) {
     context_.on_submit(write);
     store_->write(std::move(write));
     written_bytes_ += size;
+    count_written(size);
 }
 
 void StoreHost::write_held() {
@@ -98,6 +101,9 @@ void StoreHost::tick(const cluster::SegmentNode& node) {
     if (++ticks_ % kMaintainTicks == 0) {
         watch_capacity();
         maintain();
+    } else if (ticks_ % kFullDiskMaintainTicks == 0) {
+        if (store_->out_of_space()) submit_urgent_writes();
+        if (store_->out_of_space() || store_->budget().is_full()) maintain();
     }
     write_checkpoint(node);
 }
@@ -105,7 +111,8 @@ void StoreHost::tick(const cluster::SegmentNode& node) {
 cluster::DiskStatus StoreHost::watch(bool wants_probes) {
     const std::uint32_t probe_ticks = probe_.tick(wants_probes && store_->is_first_part());
     return {.stalled_ticks = std::max(store_->tick_stall(), probe_ticks),
-            .is_full = store_->out_of_space() || logged_capacity_ == Capacity::kExhausted};
+            .is_full = store_->out_of_space() || store_->budget().is_full() ||
+                       logged_capacity_ == Capacity::kExhausted};
 }
 
 void StoreHost::maintain() {
@@ -128,6 +135,52 @@ void StoreHost::write_checkpoint(const cluster::SegmentNode& node) {
         [this, checkpoint](const Status& written) {
             store_->checkpoint_written(*checkpoint, written);
         });
+}
+
+// --- disk space ---
+
+Status StoreHost::check_disk_budget() const {
+    if (!store_->budget().is_full()) return {};
+    const replica_store::DiskBalance balance = store_->budget().balance();
+    return Error{Errc::kNoSpace,
+                 fmt::format("broker {} has a full disk, with {} MiB available and a reserve of {} "
+                             "MiB; delete topics, lower their retention, or enlarge the disk",
+                             context_.options.id, balance.available_bytes >> 20,
+                             balance.reserve_bytes >> 20)};
+}
+
+std::uint64_t StoreHost::admissible_bytes() const {
+    const std::uint64_t share = store_->budget().backlog_bytes() / store_->part_count();
+    return share - std::min(share, held_bytes_ + written_bytes_ - store_->deferred_bytes());
+}
+
+void StoreHost::advance_budget() {
+    unbudgeted_bytes_ = 0;
+    store_->wals().budget().advance(store_->wals().position());
+}
+
+void StoreHost::submit_urgent_writes() {
+    std::vector<cluster::DiskWrite> writes;
+    std::set<cluster::SegmentKey> removed;
+    for (; !held_.empty(); held_.pop_front()) {
+        if (std::holds_alternative<cluster::RemoveCopy>(held_.front().operation))
+            removed.insert(held_.front().key);
+        writes.push_back(std::move(held_.front()));
+    }
+    std::set<cluster::SegmentKey> blocked;
+    for (cluster::DiskWrite& each : writes) {
+        if (std::holds_alternative<cluster::StoreBatches>(each.operation) &&
+            !removed.contains(each.key))
+            blocked.insert(each.key);
+        if (blocked.contains(each.key)) {
+            held_.push_back(std::move(each));
+            continue;
+        }
+        const std::uint64_t size = replica_store::cost_bytes(each);
+        held_bytes_ -= size;
+        write_to_store(std::move(each), size);
+    }
+    store_->submit_urgent_writes();
 }
 
 // --- the limit on replicas ---

@@ -62,6 +62,15 @@ public:
     cluster::DiskStatus watch(bool wants_probes);
     // kNoSpace: the limit of segment replicas is reached in that durability class.
     Status check_capacity(cluster::Durability durability) const;
+    // Fails with kNoSpace while the disk takes no records of producers.
+    Status check_disk_budget() const;
+    // Returns how many further bytes of producers may wait for this part of the store.
+    std::uint64_t admissible_bytes() const;
+    // Counts bytes that have reached a WAL, and passes them on to the budget now and then.
+    void count_written(std::uint64_t size_bytes) {
+        unbudgeted_bytes_ += size_bytes;
+        if (unbudgeted_bytes_ >= store_->options().file_size_bytes / 32) advance_budget();
+    }
 
 private:
     enum class Capacity : std::uint8_t { kAvailable, kLow, kExhausted };
@@ -72,6 +81,9 @@ private:
     bool store_accepts_writes() const;
     void write_to_store(cluster::DiskWrite&& write, std::uint64_t size);
     void write_held();
+    void advance_budget();
+    // Lets removals and promises overtake the writes that wait for disk space.
+    void submit_urgent_writes();
     // Starts a sync of a weaker WAL in a job, if a promise waits for one.
     void sync_promises();
     // Logs how close the limit of replicas is.  At the limit it frees the empty sealed replicas.
@@ -88,6 +100,7 @@ private:
     RingQueue<cluster::DiskWrite> held_;
     std::uint64_t held_bytes_ = 0;
     std::uint64_t written_bytes_ = 0;  // The cost of the store's writes that are not durable yet.
+    std::uint64_t unbudgeted_bytes_ = 0;
     std::uint64_t ticks_ = 0;
     Capacity logged_capacity_ = Capacity::kAvailable;
     bool is_delayed_ = false;  // MemberOptions::may_flush has held back the last flush.

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "walrus/base/log.h"
+#include "walrus/cluster/member/disks/reserve_file.h"
 #include "walrus/cluster/member/settings.h"
 
 namespace walrus::member {
@@ -106,6 +107,9 @@ std::vector<Result<std::unique_ptr<ReplicaStore>>> recover(
         store.directory = place.path;
         store.on_progress = on_progress;
         if (!running.empty()) store.adopted_directory.clear();
+        // The reserve of store 0 was released before the metadata log was opened.
+        if (!running.empty() && place.is_online())
+            ReserveFile(options, place.path).release_for_start();
         const bool is_parallel = !running.empty() && options.threading != wal::Threading::kInline;
         running.push_back(std::async(is_parallel ? std::launch::async : std::launch::deferred,
                                      [store, is_online = place.is_online()]() -> Opened {

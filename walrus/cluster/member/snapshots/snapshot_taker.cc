@@ -15,6 +15,13 @@ constexpr std::uint64_t kLongLogBytes = 32 << 20;
 constexpr std::uint64_t kPostponeFactor = 4;
 constexpr std::uint64_t kSnapshotSliceBytes = 512 << 10;
 constexpr std::uint64_t kFullDiskRetryTicks = 20;
+// The reserve file is released within this time.
+constexpr std::uint64_t kLowDiskRetryTicks = 5;
+
+// On a nearly full disk, the log has to stay within the files that it already has.
+std::uint64_t long_log_bytes(const raft_storage::Storage& store) {
+    return store.is_low_on_space() ? store.max_payload_bytes() / 2 : kLongLogBytes;
+}
 
 }  // namespace
 
@@ -37,12 +44,21 @@ Status SnapshotTaker::work(const cluster::ClusterData& data, bool is_sending) {
     return {};
 }
 
+bool SnapshotTaker::admit_proposals() {
+    if (!parts_.store.is_low_on_space() || (!attempt_ && ticks_ > retry_tick_)) return true;
+    if (log_bytes_ < 2 * long_log_bytes(parts_.store) + parts_.store.snapshot().size_bytes / 2)
+        return true;
+    if (ticks_ < next_admission_tick_) return false;
+    next_admission_tick_ = ticks_ + kFullDiskRetryTicks;
+    return true;
+}
+
 bool SnapshotTaker::is_due(bool is_sending) const {
     const raft::RaftLog& log = parts_.raft.log();
     const std::uint64_t factor = is_sending ? kPostponeFactor : 1;
     const std::uint64_t entries = (log.applied_index() - log.snapshot().index) / factor;
     const std::uint64_t bytes = log_bytes_ / factor;
-    if (entries < min_entries_ && bytes < kLongLogBytes) return false;
+    if (entries < min_entries_ && bytes < long_log_bytes(parts_.store)) return false;
     if (bytes < parts_.store.snapshot().size_bytes / kSnapshotBytesPerLogByte) return false;
     // A joining broker cannot know which configuration was in force before the first one it has.
     return !parts_.raft.conf_at(log.applied_index()).voters.empty();
@@ -114,7 +130,8 @@ std::uint64_t SnapshotTaker::trailing_entries(raft::Index index,
     std::uint64_t entries = 0;
     std::uint64_t bytes = 0;
     for (; index - entries > log.base_index(); ++entries) {
-        const bool is_long = entries >= min_entries_ / 2 || bytes >= kLongLogBytes / 2;
+        const bool is_long =
+            entries >= min_entries_ / 2 || bytes >= long_log_bytes(parts_.store) / 2;
         if (is_long && bytes >= snapshot_bytes / kSnapshotBytesPerLogByte / 2) break;
         bytes += raft::cost_bytes(log.at(index - entries));
     }
@@ -130,7 +147,8 @@ void SnapshotTaker::abandon() {
 
 Status SnapshotTaker::retry_if_full(const Error& error) {
     if (error.code != Errc::kNoSpace) return error;
-    retry_tick_ = ticks_ + kFullDiskRetryTicks;
+    retry_tick_ =
+        ticks_ + (parts_.store.is_low_on_space() ? kLowDiskRetryTicks : kFullDiskRetryTicks);
     return {};
 }
 

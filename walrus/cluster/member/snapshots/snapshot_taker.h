@@ -28,6 +28,9 @@ public:
     // A new snapshot is postponed while `is_sending`, because it would restart that transfer.
     // A full disk is not an error; the step is retried later.
     Status work(const cluster::ClusterData& data, bool is_sending);
+    // Returns false while new proposals must wait for a snapshot, because the log would outgrow a
+    // nearly full disk.  It still returns true about once a second, so that deletions get through.
+    bool admit_proposals();
 
     std::uint64_t snapshots_taken() const { return snapshots_taken_; }
 
@@ -59,6 +62,7 @@ private:
     std::uint64_t log_bytes_ = 0;  // The size of the applied entries after the last snapshot.
     std::uint64_t ticks_ = 0;
     std::uint64_t retry_tick_ = 0;
+    std::uint64_t next_admission_tick_ = 0;
     std::uint64_t snapshots_taken_ = 0;
 };
 

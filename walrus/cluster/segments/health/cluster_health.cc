@@ -100,6 +100,7 @@ void ClusterHealth::tick(bool is_controller) {
             if (voters_.empty() || std::ranges::count(voters_, id) > 0 || !is_dead(id)) ++members_;
         } else if (id != self_) {
             brokers_.erase(id);
+            disks_.erase(id);
         }
     }
     brokers_.at(self_).heard_at = ++ticks_;
@@ -341,7 +342,7 @@ bool ClusterHealth::has_applied(NodeId node, Index index) const {
 }
 
 BrokerConditions ClusterHealth::conditions() const {
-    BrokerConditions conditions;
+    BrokerConditions conditions{.disks = disks_};
     for (const auto& [id, broker] : brokers_) {
         if (broker.report.disk.is_full) conditions.full.push_back(id);
         if (broker.sickness) conditions.sick.push_back(id);

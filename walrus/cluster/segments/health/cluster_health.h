@@ -44,6 +44,7 @@ public:
     void set_voters(const std::vector<NodeId>& voters) { voters_ = voters; }
     void on(NodeId from, const NodeHeartbeat& heartbeat);
     void on(NodeId from, HealthHeartbeat heartbeat);
+    void on(NodeId from, DiskReport report) { disks_.set(from, std::move(report)); }
     // Records that the broker's process has ended.  Its next heartbeat revokes that.
     void on_lost(NodeId node);
     // Records that a partition is offline without this broker.  For the rest of its sickness, the
@@ -76,6 +77,7 @@ public:
     // Returns false if the broker reports that it has not applied the metadata up to `index`.
     bool has_applied(NodeId node, Index index) const;
     BrokerConditions conditions() const;
+    const DiskReports& disks() const { return disks_; }
     // Returns the longest recent disk stall among the brokers that the cluster relies on.
     std::uint32_t longest_stall_ticks() const;
 
@@ -141,6 +143,7 @@ private:
     std::size_t members_ = 0;  // The voters and the running learners.  Majorities are of these.
     std::vector<NodeId> excluded_;
     DiskStatus disk_;
+    DiskReports disks_;
     StallTimer metadata_stall_;
     std::uint64_t down_ticks_ = 0;
 };

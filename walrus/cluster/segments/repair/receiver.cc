@@ -76,6 +76,10 @@ void RepairReceiver::start_queued(Output& out) {
 void RepairReceiver::start(const SegmentKey& key, const Segment& segment, Queued origin,
                            Output& out) {
     if (is_cancelled(key, origin)) return host_.discard(key);
+    // The request is repeated for as long as the replica is missing.
+    const Replica* const partial = host_.find(key);
+    const std::uint64_t stored_bytes = partial == nullptr ? 0 : partial->end().bytes;
+    if (segment.bytes - std::min(segment.bytes, stored_bytes) > host_.headroom(key)) return;
     const ReplicaId* source = choose_source(segment, origin.failed_sources);
     const Replica* replica = source == nullptr ? nullptr : host_.prepare(key, segment);
     if (replica == nullptr) return;
@@ -186,7 +190,7 @@ void RepairReceiver::read_piece(const SegmentKey& key, Running& copy, Output& ou
     const std::uint64_t max_bytes = budget.piece_bytes(options_.piece_bytes);
     // A piece that is requested again has been charged already.
     if (copy.expected_bytes == 0) {
-        if (!budget.is_available()) {
+        if (!budget.is_available() || host_.headroom(key) == 0) {
             copy.waits_for_budget = true;
             waiting_for_budget_.push_back(key);
             return;

@@ -36,6 +36,8 @@ public:
         std::function<const Replica*(const SegmentKey&, const Segment&)> prepare;
         // Removes what an abandoned copy has stored.
         std::function<void(const SegmentKey&)> discard;
+        // Returns how many bytes copies may still write to the replica's disk.
+        std::function<std::uint64_t(const SegmentKey&)> headroom;
     };
 
     RepairReceiver(const RepairOptions& options, const ClusterState& state, Host host);

@@ -1,0 +1,154 @@
+// Brokers whose disks fill up.
+#include <gtest/gtest.h>
+
+#include <string>
+#include <vector>
+
+#include "walrus/cluster/member/test_members.h"
+#include "walrus/testing/seed.h"
+
+namespace walrus::member {
+namespace {
+
+class FullDisksTest : public ::testing::Test {
+protected:
+    static constexpr std::uint64_t kDiskBytes = 14 << 20;
+
+    // Gives the broker a small disk that it measures.
+    void limit_disk(cluster::NodeId id) {
+        TestNode& node = members_.node(id);
+        node.disk->set_capacity(kDiskBytes);
+        node.options.disk_space = [&node](const std::string&) {
+            return env::DiskSpace{kDiskBytes - node.disk->used_bytes(), kDiskBytes};
+        };
+    }
+    // Appends records until the leader would reject a producer.
+    void fill(cluster::TopicId topic) {
+        while (admits(topic)) {
+            ASSERT_TRUE(members_.append(topic, record_));
+            members_.run_for(100);
+        }
+    }
+    bool admits(cluster::TopicId topic) {
+        const ClusterMember& leader = *members_.leader_of(topic);
+        return leader.check_disk_budget(*leader.state().topic(topic)).has_value();
+    }
+    void remove(cluster::TopicId topic) {
+        const auto result = members_.propose(
+            1, cluster::DeleteTopic{topic, members_[1].state().topic(topic)->version});
+        ASSERT_TRUE(result && result->applied());
+    }
+
+    const std::string record_ = std::string(100'000, 'x');
+    TestMembers members_{testing::test_seed()};
+};
+
+TEST_F(FullDisksTest, ALeaderWithSpaceRejectsProducersIfItsFollowersAreFull) {
+    limit_disk(2);
+    limit_disk(3);
+    ASSERT_TRUE(members_.make_cluster({1, 2, 3}));
+    const cluster::TopicId large = members_.create_topic(1, "large", triple_config());
+    const cluster::TopicId other = members_.create_topic(1, "other", triple_config());
+    fill(large);
+    members_.run_for(5'000);
+    EXPECT_EQ(members_.leader_of(large), &members_[1]);
+    EXPECT_FALSE(admits(other));
+    remove(large);
+    EXPECT_TRUE(members_.run_until([&] { return admits(other); }, 2'000));
+}
+
+TEST_F(FullDisksTest, RepairPausesBeforeTheDiskIsFullAndResumesWithSpace) {
+    limit_disk(4);
+    members_.defaults().repair.balances_replicas = false;
+    ASSERT_TRUE(members_.make_cluster({1, 2, 3}));
+    cluster::TopicConfig config = triple_config();
+    config.limits.max_records = 5;
+    const cluster::TopicId large = members_.create_topic(1, "large", config);
+    const cluster::TopicId other = members_.create_topic(1, "other", config);
+    for (int i = 0; i < 160; ++i) ASSERT_TRUE(members_.append(i < 140 ? large : other, record_));
+    ASSERT_TRUE(members_.join(4, TestMembers::address_of(1)));
+    ASSERT_TRUE(members_.start(4));
+    ASSERT_TRUE(members_.wait_for_live(4));
+    members_.kill(3);
+    EXPECT_FALSE(members_.run_until([&] { return !members_[4].space(); }, 25'000));
+    EXPECT_GT(members_[4].repair_stats().received.bytes, kDiskBytes / 4);
+    EXPECT_LT(members_[4].disk_balance().copy_headroom_bytes, 5 * record_.size());
+    remove(large);
+    EXPECT_TRUE(members_.run_until([&] {
+        return members_[1].state().segment({other, 4})->has_replica(4);
+    }));
+}
+
+TEST_F(FullDisksTest, TheMetadataLogStaysWithinTheReserve) {
+    limit_disk(1);
+    ASSERT_TRUE(members_.make_cluster({1}));
+    fill(members_.create_topic(1, "large", single_config()));
+    const std::string text(8'000, 'n');
+    for (std::uint64_t written = 0; written < kDiskBytes / 2; written += text.size()) {
+        const auto result = members_.propose(1, cluster::SetNotes{{{"note", text}}});
+        ASSERT_TRUE(result && result->applied()) << written;
+    }
+}
+
+// A quota can end the space without warning, so this broker does not measure its disk.
+TEST_F(FullDisksTest, ARemovalOvertakesTheWritesThatWaitForSpace) {
+    members_.node(1).disk->set_capacity(kDiskBytes + (512 << 10));
+    ASSERT_TRUE(members_.make_cluster({1}));
+    const cluster::TopicId large = members_.create_topic(1, "large", single_config());
+    const cluster::TopicId other = members_.create_topic(1, "other", single_config());
+    const auto send = [&](cluster::TopicId topic) {
+        members_[1].append(topic, {.records = 1, .data = Payload(record_)},
+                           [](const cluster::AppendDone&) {});
+        members_.run_for(50);
+    };
+    while (members_[1].space()) send(large);
+    for (const cluster::TopicId topic : {other, large, other, large, other}) send(topic);
+    remove(large);
+    ASSERT_TRUE(members_.run_until([&] { return members_[1].space().has_value(); }, 2'000));
+    EXPECT_EQ(members_.append(other, "last"), Offset{3});
+    members_.cut_power(1);
+    ASSERT_TRUE(members_.start(1));
+    EXPECT_EQ(members_.append(other, "after the restart"), Offset{4});
+}
+
+TEST_F(FullDisksTest, AFullDiskBlocksOnlyItsPartitionsAndGetsNoNewOnes) {
+    std::uint64_t second_free_bytes = 1 << 30;
+    members_.defaults().extra_directories = {"second"};
+    for (const cluster::NodeId id : {2U, 3U})
+        members_.node(id).options.disk_space = [&](const std::string& directory) {
+            return env::DiskSpace{directory.starts_with("second") ? second_free_bytes : 1 << 30,
+                                  1 << 30};
+        };
+    ASSERT_TRUE(members_.make_cluster({1, 2, 3}));
+    const cluster::TopicId a = members_.create_topic(1, "a", triple_config());
+    const cluster::TopicId b = members_.create_topic(1, "b", triple_config());
+    for (const cluster::TopicId topic : {a, b, a, b}) ASSERT_TRUE(members_.append(topic, record_));
+    second_free_bytes = 0;
+    members_.run_for(1'000);
+    EXPECT_NE(admits(a), admits(b));
+    EXPECT_EQ(admits(a), members_[2].locate(a).directory == 0U);
+    for (const char* const name : {"c", "d"}) {
+        const cluster::TopicId topic = members_.create_topic(2, name, triple_config());
+        EXPECT_EQ(members_[2].locate(topic).directory, 0U);
+    }
+    members_.kill(2);
+    members_.kill(3);
+}
+
+TEST(DiskBudgetDefaults, TheyFollowTheSpaceThatTheBrokerCanUse) {
+    using enum replica_store::DiskLevel;
+    const auto level = [](std::uint64_t free_gib, std::uint64_t stored_gib) {
+        replica_store::DiskBudget budget(64 << 20, 0);
+        budget.update({.space = {free_gib << 30, std::uint64_t{10'000} << 30},
+                       .usage = {.live_bytes = stored_gib << 30},
+                       .position = {.end_lsn = 32 << 20}});
+        return budget.level();
+    };
+    EXPECT_EQ(level(1'000, 9'000), kOk);
+    EXPECT_EQ(level(400, 9'600), kLow);
+    EXPECT_EQ(level(10, 9'990), kFull);
+    EXPECT_EQ(level(2, 1), kOk) << "other programs use the rest";
+}
+
+}  // namespace
+}  // namespace walrus::member

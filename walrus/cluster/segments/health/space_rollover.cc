@@ -1,0 +1,77 @@
+#include "walrus/cluster/segments/health/space_rollover.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "walrus/cluster/metadata/reassignment.h"
+
+namespace walrus::cluster {
+namespace {
+
+// A smaller segment with live records frees too little to be worth its metadata.
+constexpr std::uint64_t kWorthSealingBytes = 256 << 10;
+
+// Returns true if retention waits for the seal, because it never drops an open segment.
+bool delays_retention(const Topic& partition, const Mark& end, bool is_blocked) {
+    if (end.length == 0) return false;
+    if (partition.log_start_offset() >= partition.last().base + end.length) return true;
+    if (!is_blocked || end.bytes < kWorthSealingBytes) return false;
+    const Retention& keep = partition.config.retention;
+    const auto tiered = partition.config.settings.find("remote.storage.enable");
+    return keep.reclaim_read || (keep.max_bytes != 0 && end.bytes >= keep.max_bytes) ||
+           (keep.max_records != 0 && end.length >= keep.max_records) ||
+           (tiered != partition.config.settings.end() && tiered->second == "true");
+}
+
+// Returns the leader of a segment with fewer roles on full disks, or kNobody if there is none.
+NodeId leader_on_better_disks(const ClusterData& data, const Topic& partition,
+                              const BrokerConditions& conditions) {
+    const Segment& open = partition.last();
+    const DiskReports& disks = conditions.disks;
+    std::vector<NodeId> replicas;
+    std::vector<NodeId> others;
+    for (const auto& [id, node] : data.nodes) {
+        if (node.state != NodeState::kLive || conditions.is_sick(id)) continue;
+        if (open.has_replica(id) && !disks.is_full(id, partition.id)) replicas.push_back(id);
+        if (!open.has_replica(id) && !is_pinned(partition.config) && !disks.has_full_disk(id) &&
+            disks.find(id) != nullptr)
+            others.push_back(id);
+    }
+    if (replicas.size() + others.size() < open.ack_quorum) return kNobody;
+    if (!disks.is_full(open.leader.node, partition.id))
+        return others.empty() ? kNobody : open.leader.node;
+    // Equal disks fill up together, and the leaders should not gather on the last one.
+    const auto is_about_to_fill = [&](NodeId id) {
+        const DiskReport* const report = disks.find(id);
+        return report == nullptr ? std::ranges::count(conditions.full, id) > 0
+                                 : !report->accepts_leaders;
+    };
+    std::erase_if(replicas, is_about_to_fill);
+    std::erase_if(others, is_about_to_fill);
+    const std::vector<NodeId>& candidates = replicas.empty() ? others : replicas;
+    return candidates.empty() ? kNobody : candidates[partition.id % candidates.size()];
+}
+
+}  // namespace
+
+NodeId leader_after_space_rollover(const ClusterData& data, const Topic& partition, const Mark& end,
+                                   const BrokerConditions& conditions) {
+    const DiskReports& disks = conditions.disks;
+    if (!disks.is_any_low() || partition.is_companion() || !can_place(data, partition.config))
+        return kNobody;
+    const Segment& open = partition.last();
+    bool is_low = false;
+    bool is_full = false;
+    for (const ReplicaId& replica : open.replicas) {
+        is_low = is_low || disks.has_low_disk(replica.node);
+        is_full = is_full || disks.is_full(replica.node, partition.id);
+    }
+    const NodeId better = is_full ? leader_on_better_disks(data, partition, conditions) : kNobody;
+    if (better != kNobody) return better;
+    // A partition that still takes records would roll over again and again.
+    const bool is_blocked = disks.is_full(open.leader.node, partition.id) ||
+                            disks.blocking_follower(data, partition) != kNobody;
+    return is_low && delays_retention(partition, end, is_blocked) ? open.leader.node : kNobody;
+}
+
+}  // namespace walrus::cluster
