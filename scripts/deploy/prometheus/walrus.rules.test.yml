@@ -37,6 +37,17 @@ tests:
         eval_time: 8m
         exp_samples: [{labels: '{}', value: 3}]
 
+  - name: a lack of space for repair raises alerts
+    interval: 1m
+    input_series:
+      - {series: 'walrus_disk_low{job="walrus", instance="a"}', values: '1x20'}
+      - {series: 'walrus_broker_loss_needed_bytes{job="walrus", instance="a"}', values: '2048x20'}
+      - {series: 'walrus_broker_loss_available_bytes{job="walrus", instance="a"}', values: '1024x20'}
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertstate="firing", alertname=~"WalrusDiskLow|WalrusNoSpaceForBrokerLoss"})'
+        eval_time: 18m
+        exp_samples: [{labels: '{}', value: 2}]
+
   - name: a failing disk and expiring certificates raise alerts
     interval: 1m
     input_series:

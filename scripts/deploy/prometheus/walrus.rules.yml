@@ -109,6 +109,22 @@ groups:
           summary: "Broker {{ $labels.instance }} cannot write because its disk is full"
           description: "Delete topics, lower retention.ms or retention.bytes, or enlarge the disk."
 
+      - alert: WalrusDiskLow
+        expr: walrus_disk_low == 1
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Repair and replica moves to broker {{ $labels.instance }} are paused for lack of disk space"
+          description: "Delete topics, lower retention.ms or retention.bytes, or enlarge the disk."
+
+      - alert: WalrusNoSpaceForBrokerLoss
+        expr: max by (job) (walrus_broker_loss_needed_bytes > walrus_broker_loss_available_bytes)
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Cluster {{ $labels.job }} lacks the {{ $value | humanize1024 }}B of disk space that the loss of one broker needs"
+          description: "Delete topics, lower retention.ms or retention.bytes, or enlarge the disks. walrus-cli doctor names the broker."
+
       - alert: WalrusDiskFillsUp
         expr: >-
           walrus_disk_free_bytes / walrus_disk_size_bytes < 0.1

@@ -76,6 +76,7 @@ set(programs
   ../objectstore/file_store_test
   ../objectstore/restore_test
   ../objectstore/tiering_test
+  ../operations/full_disks_test
   ../share/share_groups_test
   ../upgrade/cluster_version_test
   ../upgrade/released_features_test
