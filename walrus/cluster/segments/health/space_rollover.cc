@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "walrus/cluster/metadata/reassignment.h"
+#include "walrus/cluster/metadata/remote_log.h"
 
 namespace walrus::cluster {
 namespace {
@@ -17,7 +18,7 @@ bool delays_retention(const Topic& partition, const Mark& end, bool is_blocked) 
     if (partition.log_start_offset() >= partition.last().base + end.length) return true;
     if (!is_blocked || end.bytes < kWorthSealingBytes) return false;
     const Retention& keep = partition.config.retention;
-    const auto tiered = partition.config.settings.find("remote.storage.enable");
+    const auto tiered = partition.config.settings.find(kRemoteStorageConfig);
     return keep.reclaim_read || (keep.max_bytes != 0 && end.bytes >= keep.max_bytes) ||
            (keep.max_records != 0 && end.length >= keep.max_records) ||
            (tiered != partition.config.settings.end() && tiered->second == "true");
