@@ -4,7 +4,6 @@ import re
 import shutil
 import signal
 
-from lib.partition_requests import delete_records
 from lib.waiting import until
 from remedy_case import (TROUBLESHOOTING, RemedyCase, SharedClusterCase, blocked_peer_port, main,
                          printed_command, records)
@@ -91,7 +90,7 @@ class Changes(RemedyCase):
             TROUBLESHOOTING, "walrus-cli cluster repair-status"))
         self.expect_recovery(topic)
 
-    def test_an_unclean_seal_and_deleting_records_revive_a_partition(self):
+    def test_an_unclean_seal_revives_a_partition_whose_only_replica_is_lost(self):
         cluster = self.start_cluster()
         self.cli("topics create orders -r 1 -c walrus.segment.records=10 "
                  "-c walrus.leader.rotation=off")
@@ -103,10 +102,8 @@ class Changes(RemedyCase):
         self.expect_alert("WalrusTopicsWithoutLeader")
         cluster.first.run(re.search("(?m)^walrus-cli cluster unclean-seal orders.*",
                                     TROUBLESHOOTING)[0])
-        offset = self.produce("orders")
+        self.produce("orders")
         self.assertIn("LOST", self.follow(TROUBLESHOOTING, "walrus-cli cluster segments"))
-        self.ask_leader("orders", lambda client: delete_records(client, "orders", offset),
-                        lambda error: error == 0)
         self.assertEqual(self.cli("consume orders -n 1"), "record\n")
         cluster.replace(lost)
         cluster.await_health()

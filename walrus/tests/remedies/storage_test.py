@@ -169,6 +169,33 @@ class Corruption(RemedyCase):
 
 
 class Space(RemedyCase):
+    def test_a_lower_retention_or_a_larger_disk_ends_the_disk_alerts(self):
+        def mount(options):
+            subprocess.run(["mount", "-t", "tmpfs", "-o", options, "tmpfs", self.directory],
+                           check=True)
+
+        mount("size=96m")
+        self.addCleanup(subprocess.run, ["umount", "--lazy", self.directory], check=True)
+        broker = self.start_cluster()[3]
+        broker.end()
+        broker.start(data_dir=shutil.move(broker.data_dir, self.directory))
+        alerts = ("WalrusDiskFull", "WalrusDiskLow", "WalrusDiskFillsUp")
+        batch = records(bytes(200_000))
+        for remedy in (lambda: self.cli(f"topics alter {topic} -c retention.ms=1"),
+                       lambda: mount("remount,size=1g")):
+            self.cluster.await_health()
+            topic = self.create_topic("-c min.insync.replicas=3")
+            self.ask_leader(topic, lambda client: [client.produce(topic, batch) for _ in range(10)],
+                            lambda _: broker.metric("walrus_disk_full"))
+            for alert in alerts:
+                self.expect_alert(alert)
+            self.expect_finding("^disk: ", broker)
+            remedy()
+            for alert in alerts:
+                self.expect_no_alert(alert)
+            self.expect_no_finding(at=broker)
+            self.produce(topic)
+
     def test_the_space_of_a_deleted_topic_is_freed_in_the_background(self):
         def used_bytes():
             return shutil.disk_usage(self.directory).used
