@@ -55,6 +55,7 @@ BrokerHost::BrokerHost(SimContext& context, PeerNetwork& network, NodeId id,
     settings_.broker.clock = options.clock;
     settings_.broker.failed = [this](const Error& error) { on_failure(error); };
     settings_.broker.coordinator_changed = [this] {
+        context_.count("coordinator resets");
         if (groups_ != nullptr) groups_->forget_members();
     };
 }
@@ -75,7 +76,8 @@ Status BrokerHost::format() {
 }
 
 Status BrokerHost::start() {
-    if (settings_.is_sharded)
+    const bool has_random_shards = settings_.is_sharded && !settings_.has_scripted_shards;
+    if (has_random_shards)
         settings_.member.shards.count = static_cast<std::uint32_t>(context_.between(0, 3));
     if (settings_.object_store != nullptr) {
         broker::RemoteOptions remote = settings_.remote;
@@ -105,7 +107,7 @@ Status BrokerHost::start() {
     groups_ = std::make_unique<broker::GroupCoordinator>(loop_, random_, broker_->offsets(),
                                                          settings_.groups);
     is_running_ = true;
-    if (settings_.is_sharded) stall_shards();
+    if (has_random_shards) stall_shards();
     context_.trace("broker {} starts, and supports cluster version {}", id_, max_version());
     return {};
 }

@@ -26,6 +26,8 @@ struct BrokerSettings {
     broker::RemoteOptions remote = {};
     // The broker has three event loops, and draws its number of shards at each start.
     bool is_sharded = false;
+    // A sharded broker keeps `member.shards.count`, and only the test pauses its shards.
+    bool has_scripted_shards = false;
     // A long stall of a shard causes a failover, so none begins after the period of faults.
     std::uint64_t long_stalls_until_ms = 0;
 };

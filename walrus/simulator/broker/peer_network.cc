@@ -36,9 +36,11 @@ public:
         enqueue(to, channel, std::move(frame), true);
     }
     void enqueue(net::PeerId to, std::uint8_t channel, std::string frame, bool is_control) {
-        if (is_silenced_)
+        if (is_silenced_) {
+            network_.context_.count("frames of crashed brokers dropped");
             return network_.context_.trace("dropped a frame from crashed broker {} to {}", self_,
                                            to);
+        }
         if (network_.observer_) network_.observer_(self_, channel, frame);
         frame.push_back(static_cast<char>(channel));
         network_.uplink(self_).send(to, is_control, std::move(frame));

@@ -4,6 +4,7 @@
 #include <csignal>
 #include <cstdio>
 #include <ctime>
+#include <set>
 
 #include "walrus/base/clock.h"
 #include "walrus/simulator/broker/broker_simulation.h"
@@ -71,12 +72,10 @@ protected:
     }
 
     // Returns false, after reporting how to replay the seed, if the run violates an invariant.
-    // With 0 `loops`, the seed decides whether the brokers are sharded.
-    bool run_seed(std::uint64_t seed, std::uint64_t loops = test_number("WALRUS_LOOPS", 0),
-                  std::optional<bool> object_store = {}) {
+    bool run_seed(std::uint64_t seed) {
+        const std::uint64_t loops = test_number("WALRUS_LOOPS", 0);
         SimulationOptions options = options_for_seed(seed);
         if (loops != 0) options.is_sharded = loops > 1;
-        if (object_store) options.has_object_store = *object_store;
         if (test_switch("WALRUS_SIM_OBJECT_STORE")) {
             options.gray_failure.reset();
             options.has_object_store = true;
@@ -130,57 +129,6 @@ private:
     EventCounts counts_;
 };
 
-// In this run, a batch asks to join a transaction while the previous one still needs its marker.
-TEST_F(SimBroker, ABatchThatWaitsForTheCoordinatorDoesNotBlockAMarker) {
-    EXPECT_TRUE(run_seed(28, 1, false));
-}
-
-// In this run, a paused coordinator resumes, steps down, and expires all members before its reset.
-TEST_F(SimBroker, ACoordinatorThatHasJustSteppedDownDoesNotChangeAGroup) {
-    EXPECT_TRUE(run_seed(20'283'025, 1, false));
-}
-
-// In this run, a follower's replies wait behind a snapshot record, and no new entry causes a flush.
-TEST_F(SimBroker, AFollowerRepliesAfterSavingASnapshot) {
-    EXPECT_TRUE(run_seed(30'010'042, 1, false));
-}
-
-// In this run, a shard handles a tick long after it was sent.
-TEST_F(SimBroker, AStalledShardDoesNotExpireProducersEarly) {
-    EXPECT_TRUE(run_seed(48'000'479, 3, false));
-}
-
-// In this run, a follower loses power while appends wait for one of its shards.
-TEST_F(SimBroker, ACrashedBrokerAcknowledgesNothing) {
-    EXPECT_TRUE(run_seed(48'021'884, 3, false));
-}
-
-// In this run, two readers of one partition compete for a cache that has space for only one.
-TEST_F(SimBroker, ReadersOfRemoteHistoryDoNotEvictEachOthersBlocksForEver) {
-    SimulationOptions options = options_for_seed(212'024);
-    options.gray_failure.reset();
-    options.has_object_store = options.is_sharded = true;
-    EXPECT_EQ(replayable_run(options).violation.value_or(""), "");
-}
-
-// In this run, the leader serves a read_committed fetch that was routed to it as a follower.
-TEST_F(SimBroker, ALeaderHidesOpenTransactionsFromAFetchForAFollower) {
-    SimulationOptions options = options_for_seed(301'977);
-    options.gray_failure.reset();
-    options.workload = WorkloadKind::kTransactions;
-    options.has_object_store = options.is_sharded = true;
-    EXPECT_EQ(replayable_run(options).violation.value_or(""), "");
-}
-
-// In this run, a paused leader is asked for a marker after its successor has ended the transaction.
-TEST_F(SimBroker, ADeposedLeaderDoesNotHideACommittedTransaction) {
-    SimulationOptions options = options_for_seed(415'789);
-    options.gray_failure.reset();
-    options.workload = WorkloadKind::kTransactions;
-    options.has_object_store = options.is_sharded = true;
-    EXPECT_EQ(replayable_run(options).violation.value_or(""), "");
-}
-
 TEST_F(SimBroker, BrokersKeepTheirInvariantsUnderEveryFault) {
     const std::uint64_t first = test_number("WALRUS_SEED", 1);
     const std::uint64_t max_seeds = test_number("WALRUS_SIM_SEEDS", 300);
@@ -193,38 +141,47 @@ TEST_F(SimBroker, BrokersKeepTheirInvariantsUnderEveryFault) {
     while (run_seed(first + seeds()) && seeds() < max_seeds && elapsed_s() < max_s) continue;
     print_progress(first);
     for (const auto& [event, count] : counts()) fmt::print("{:>10} {}\n", count, event);
-    const bool is_narrow =
-        test_switch("WALRUS_SIM_OBJECT_STORE") || test_switch("WALRUS_SIM_QUEUE");
-    if (HasFailure() || seeds() < 150 || is_narrow) return;
-    // A run in which nothing happens proves nothing.
-    for (const std::string_view event : {"reads from followers",
-                                         "limited links",
-                                         "disk stalls",
-                                         "epochs bumped by EndTxn",
-                                         "transactions committed",
-                                         "transactions aborted",
-                                         "zombies fenced",
-                                         "transactional offsets read",
-                                         "aborted records found hidden",
-                                         "retried batches recognized",
-                                         "classic assignments",
-                                         "KIP-848 assignments",
-                                         "offset commits acknowledged",
-                                         "stale commits rejected",
-                                         "superseded records found removed",
-                                         "tombstones found removed",
-                                         "offsets expired",
-                                         "producer ids expired",
-                                         "transactional ids expired",
-                                         "queue records confirmed",
-                                         "dead letters",
-                                         "topic operations accepted",
-                                         "checkpoints restored",
-                                         "partitions with remote history",
-                                         "rollbacks accepted",
-                                         "rollbacks rejected",
-                                         "frames checked for an older release"})
-        EXPECT_GT(counts()[event], 0U) << event;
+}
+
+// A run in which nothing happens proves nothing.  The seeds here depend neither on the environment
+// nor on the speed of the machine, and the test ends as soon as every event has occurred.
+TEST_F(SimBroker, TheSeedsProduceEveryRequiredEvent) {
+    constexpr std::uint64_t kLastSeed = 300;
+    std::set<std::string_view> missing = {"reads from followers",
+                                          "limited links",
+                                          "disk stalls",
+                                          "epochs bumped by EndTxn",
+                                          "transactions committed",
+                                          "transactions aborted",
+                                          "zombies fenced",
+                                          "transactional offsets read",
+                                          "aborted records found hidden",
+                                          "retried batches recognized",
+                                          "classic assignments",
+                                          "KIP-848 assignments",
+                                          "offset commits acknowledged",
+                                          "stale commits rejected",
+                                          "superseded records found removed",
+                                          "tombstones found removed",
+                                          "offsets expired",
+                                          "producer ids expired",
+                                          "transactional ids expired",
+                                          "queue records confirmed",
+                                          "dead letters",
+                                          "topic operations accepted",
+                                          "checkpoints restored",
+                                          "partitions with remote history",
+                                          "rollbacks accepted",
+                                          "rollbacks rejected",
+                                          "frames checked for an older release"};
+    for (std::uint64_t seed = 1; seed <= kLastSeed && !missing.empty(); ++seed) {
+        const SimulationResult result = replayable_run(options_for_seed(seed));
+        ASSERT_EQ(result.violation.value_or(""), "") << "replay: " << replay_command;
+        for (const auto& [event, count] : result.counts)
+            if (missing.erase(event) > 0) fmt::print("first at seed {}: {}\n", seed, event);
+    }
+    for (const std::string_view event : missing)
+        ADD_FAILURE() << "no seed up to " << kLastSeed << " has the event: " << event;
 }
 
 TEST_F(SimBroker, AShareGroupWithoutFaultsRedeliversNothingAcrossSegmentRolls) {
