@@ -114,8 +114,13 @@ TEST(SimSegments, WholeNodesKeepTheirPromisesUnderEveryFault) {
         if (clock.monotonic_ns() - began_ns > limit_ns) break;
     }
     print(totals, first, clock.monotonic_ns() - began_ns);
-    if (HasFailure() || totals.seeds < 30) return;
-    // A run in which nothing happens proves nothing.
+}
+
+// A run in which nothing happens proves nothing.  The seeds here depend neither on WALRUS_SEED nor
+// on the speed of the machine.
+TEST(SimSegments, TheSeedsProduceEveryFaultAndOperation) {
+    Totals totals;
+    for (std::uint64_t seed = 1; seed <= 30; ++seed) ASSERT_TRUE(run_seed(seed, totals));
     EXPECT_EQ(totals.sum.missing_fault().value_or("none"), "none");
     EXPECT_GT(totals.did.acknowledged, totals.seeds * 20);
     EXPECT_GT(totals.did.sealed, totals.seeds);
