@@ -32,6 +32,11 @@ std::vector<AlteredResource> timed_out_resources(const auto& request) {
 
 }  // namespace
 
+std::string not_executed_message() {
+    return "the request was not executed, because this broker cannot reach the controller; retry, "
+           "or run `walrus-cli cluster status`";
+}
+
 CreateTopicsResponse not_executed(const CreateTopicsRequest& request) {
     CreateTopicsResponse response;
     for (const auto& topic : request.topics) add_timed_out(response.topics, {.name = topic.name});

@@ -60,14 +60,14 @@ wire::AlterUserScramCredentialsResponse not_executed(
 wire::AlterClientQuotasResponse not_executed(const wire::AlterClientQuotasRequest& request);
 wire::DeleteGroupsResponse not_executed(const wire::DeleteGroupsRequest& request);
 
+// It is not inlined, because GCC 12 would report a false overflow of the string.
+[[gnu::noinline]] std::string not_executed_message();
+
 // Sets the retriable error of a request that was not executed, in a response or in a part of one.
 template <class Part>
 Part with_timeout_error(Part part) {
     part.error = ErrorCode::kRequestTimedOut;
-    if constexpr (requires { part.error_message; })
-        part.error_message =
-            "the request was not executed, because this broker cannot reach the controller; retry, "
-            "or run `walrus-cli cluster status`";
+    if constexpr (requires { part.error_message; }) part.error_message = not_executed_message();
     return part;
 }
 
