@@ -22,7 +22,7 @@ walrus_room(cluster_metadata
           group_offsets_test.cc note_budget_test.cc snapshot_codec_test.cc remote_log_test.cc
           topics/topic_record_test.cc
   TEST_DEPS walrus::testing
-  BENCHES remote_log_bench.cc snapshot_bench.cc
+  BENCHES bench/remote_log_bench.cc bench/snapshot_bench.cc
   FUZZERS apply/apply_fuzz.cc
 )
 
