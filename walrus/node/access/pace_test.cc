@@ -13,6 +13,7 @@ struct PaceTest : ::testing::Test, broker::Notebook {
     std::vector<std::string> names(const std::string&) const override { return {}; }
     std::string_view read(std::string_view) const override { return text; }
     void write(std::string, Edit, broker::StatusCallback) override {}
+    void read_barrier(broker::StatusCallback done) override { done({}); }
     void keep(const AccessBook& book) {
         text = book.encode();
         ++number;

@@ -34,6 +34,7 @@ private:
     std::vector<std::string> names(const std::string&) const override { return {}; }
     std::string_view read(std::string_view) const override { return stored_; }
     void write(std::string, Edit, broker::StatusCallback) override {}
+    void read_barrier(broker::StatusCallback done) override { done({}); }
 
     const std::string batch_ = batch_of({std::string(5'000, 'x')});
     std::string stored_;

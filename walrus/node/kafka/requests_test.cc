@@ -71,6 +71,7 @@ struct Behind final : broker::Notebook {
     std::string_view read(std::string_view) const override { return {}; }
     std::vector<std::string> names(const std::string&) const override { return {}; }
     void write(std::string, Edit, broker::StatusCallback) override {}
+    void read_barrier(broker::StatusCallback done) override { done({}); }
     std::uint64_t applied = 0;
 };
 
