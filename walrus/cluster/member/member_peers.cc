@@ -13,6 +13,11 @@ constexpr std::uint64_t kDepartTicks = 40;
 
 void ClusterMember::Impl::notice_nodes() {
     if (!std::exchange(nodes_changed_, false)) return;
+    // A new broker got current addresses when it joined.  The log before that point can have older
+    // ones, at which it could no longer reach the controller.
+    const bool replays_history =
+        state_.node(options_.id) == nullptr &&
+        !raft_->raft().conf_at(raft_->applied_index()).contains(options_.id);
     for (const auto& [id, node] : state_.data().nodes) {
         if (id == options_.id) continue;
         const auto known = file_.peers.find(id);
@@ -21,7 +26,8 @@ void ClusterMember::Impl::notice_nodes() {
             file_.peers.erase(known);
             file_stale_ = true;
             departing_[id] = ticks_;
-        } else if (known == file_.peers.end() || known->second != node.peer_address) {
+        } else if (known == file_.peers.end() ||
+                   (!replays_history && known->second != node.peer_address)) {
             file_.peers[id] = node.peer_address;
             file_stale_ = true;
             transport_.set_peer(id, node.peer_address);

@@ -115,7 +115,10 @@ def commands_in(message):
 
 class TornTopics(unittest.TestCase):
     def open(self, data, *flags):
-        """Starts the broker, lets two others join it, and waits for the conversion."""
+        """Starts the broker, waits for the conversion, and lets two others join it.
+
+        The broker's metadata log begins with another peer address, which they must not use.
+        """
         stack = self.enterContext(ExitStack())
         scratch = Path(stack.enter_context(tempfile.TemporaryDirectory()))
         extract_data(ARCHIVE, scratch)
