@@ -136,7 +136,9 @@ void Compaction::write_on() {
     const cluster::Topic* const output = core_.topic(companion_);
     if (output != nullptr &&
         (core_.member->out_of_space(*output) || !core_.member->check_disk_budget(*output)))
-        return end(Error{Errc::kNoSpace, "the disk is full"});
+        return end(Error{Errc::kNoSpace,
+                         "a disk is full, and the output exceeds compaction's share of the "
+                         "reserve; delete topics or enlarge the disk"});
     core_.member->append(companion_, unwritten_.front(),
                          while_running([this](const cluster::AppendDone& done) {
                              if (done.outcome == cluster::AppendOutcome::kBusy)

@@ -95,7 +95,9 @@ std::optional<CompactionPlan> Compactor::plan_due_compaction(const cluster::Topi
     const std::uint64_t wall_ms = core_.loop.wall_ms();
     const cluster::Segment& open = topic.last();
     const auto plan = plan_compaction(core_.state(), topic, rules, stable, wall_ms);
-    if (wall_ms >= open.opened_ms + rollover_age_ms(rules) &&
+    // Only sealed segments are compacted, and no producer will fill this one on a full disk.
+    const bool is_blocked = !core_.member->check_disk_budget(topic);
+    if ((is_blocked || wall_ms >= open.opened_ms + rollover_age_ms(rules)) &&
         core_.member->readable_end(topic.id) > open.base)
         core_.member->roll_over(topic.id);
     return plan;

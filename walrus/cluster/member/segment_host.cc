@@ -53,6 +53,7 @@ void SegmentHost::start() {
     node.leader.max_batch_bytes = max_batch_bytes(member_.ring_size_bytes);
     if (placement_.has_several_stores())
         node.is_lost = [this](const cluster::SegmentKey& key) { return stores_.is_lost(key); };
+    node.full_disk_copy_bytes = member_.log_file_bytes / 4 / std::max(member_.shards.count, 1U);
     node.copy_headroom = [this](const cluster::SegmentKey& key) {
         return store_of(key).budget().balance().copy_headroom_bytes;
     };
@@ -241,7 +242,11 @@ bool SegmentHost::wants_flush() const {
 // --- disk space ---
 
 Status SegmentHost::check_disk_budget(const cluster::Topic& partition) const {
-    if (has_full_disk_) WALRUS_RETURN_IF_ERROR(last_host(partition).check_disk_budget());
+    if (has_full_disk_) {
+        const StoreHost& host = last_host(partition);
+        if (!partition.is_companion() || !host.store().budget().balance().accepts_compaction)
+            WALRUS_RETURN_IF_ERROR(host.check_disk_budget());
+    }
     if (!node_->disks().is_any_full()) return {};
     const cluster::NodeId follower = node_->disks().blocking_follower(state_.data(), partition);
     if (follower == cluster::kNobody) return {};
@@ -283,6 +288,8 @@ bool SegmentHost::exceeds_disk_budget(const cluster::Message& message) const {
     std::uint64_t end = request->first;
     for (const cluster::Batch& batch : request->batches) end += batch.records;
     const cluster::Topic* const partition = state_.topic(request->key.topic);
+    if (partition != nullptr && partition->is_companion() && balance.accepts_compaction)
+        return false;
     return partition == nullptr || end <= request->high_watermark ||
            node_->disks().blocking_follower(state_.data(), *partition) == cluster::kNobody;
 }

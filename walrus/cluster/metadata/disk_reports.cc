@@ -61,7 +61,8 @@ NodeId DiskReports::blocking_follower(const ClusterData& data, const Topic& part
     std::uint32_t writable = 0;
     for (const ReplicaId& replica : open.replicas) {
         if (!is_live_copy(data, replica)) continue;
-        if (replica.node != open.leader.node && is_full(replica.node, partition.id))
+        if (replica.node != open.leader.node && is_full(replica.node, partition.id) &&
+            !(partition.is_companion() && find(replica.node)->accepts_compaction))
             full = replica.node;
         else
             ++writable;

@@ -24,6 +24,7 @@ struct DiskReport {
     bool accepts_leaders = false;  // Some disk is more than one WAL file away from being full.
     // If only some disks are full, it lists the partitions that write to them, in ascending order.
     std::vector<TopicId> full_partitions = {};
+    bool accepts_compaction = true;  // Every disk still takes compaction output.
 
     bool operator==(const DiskReport&) const = default;
 };
@@ -45,7 +46,8 @@ public:
     bool has_space_for_copy(NodeId node, std::uint64_t size_bytes) const;
 
     // Returns a full follower of the open segment if the ack quorum cannot be reached without full
-    // followers, or else kNobody.
+    // followers, or else kNobody.  For compaction output, a follower is full only once compaction
+    // has used up its share of the reserve.
     NodeId blocking_follower(const ClusterData& data, const Topic& partition) const;
 
 private:

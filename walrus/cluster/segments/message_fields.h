@@ -61,7 +61,7 @@ void fields(Io& io, Like<Io, HealthHeartbeat>& v) {
 template <class Io>
 void fields(Io& io, Like<Io, DiskReport>& v) {
     io(v.stored_bytes, v.copy_headroom_bytes, v.is_any_low, v.is_any_full, v.are_all_full);
-    io(v.accepts_leaders, v.full_partitions);
+    io(v.accepts_leaders, v.full_partitions, v.accepts_compaction);
 }
 template <class Io>
 void fields(Io& io, Like<Io, CopyRequest>& v) {

@@ -209,6 +209,12 @@ void SegmentNode::roll_over_if_due(Reign& reign, const Topic& topic, bool lacks_
     SegmentLimits limits = topic.config.limits;
     limits.max_records = last.max_records;
     limits.max_age_ms = segment_max_age_ms(topic.config);
+    if (const DiskReport* const disk = disks().find(options_.id);
+        disk != nullptr && !topic.is_companion()) {
+        reign.min_stored_bytes = std::min(reign.min_stored_bytes, disk->stored_bytes);
+        const std::uint64_t max_bytes = max_segment_bytes(*disk, reign.min_stored_bytes);
+        if (limits.max_bytes == 0 || max_bytes < limits.max_bytes) limits.max_bytes = max_bytes;
+    }
     const auto reason = why_roll_over(limits, usage, wall_ms_);
     if (!reason) {
         const NodeId successor =
@@ -365,6 +371,34 @@ std::optional<NextSegment> SegmentNode::place_next(const Reign& reign, const Top
     return loads_.count(std::move(next));
 }
 
+bool SegmentNode::lacks_space_for_seal(const SegmentLeader& leader, const Topic& partition) const {
+    const Mark end = leader.end();
+    if (!disks().is_any_full() || end.length == 0) return false;
+    bool has_full_follower = false;
+    std::uint32_t usable = 0;
+    for (const auto& [id, node] : state_.data().nodes) {
+        const ReplicaId* const replica = partition.last().replica(id);
+        if (replica == nullptr) {
+            if (node.state == NodeState::kLive && !disks().has_full_disk(id)) ++usable;
+            continue;
+        }
+        if (!is_live_copy(state_.data(), *replica)) continue;
+        if (id == options_.id) {
+            ++usable;
+        } else if (disks().is_full(id, partition.id)) {
+            const std::uint64_t lag_bytes =
+                (end.length - leader.durable_length(replica->disk)) * (end.bytes / end.length);
+            if (lag_bytes <= options_.full_disk_copy_bytes / reigns_.size())
+                ++usable;
+            else
+                has_full_follower = true;
+        } else if (leader.replica_trouble(id) != ReplicaTrouble::kStalled) {
+            ++usable;
+        }
+    }
+    return has_full_follower && usable < partition.last().ack_quorum;
+}
+
 void SegmentNode::propose_rollover(const Reign& reign, const Topic& topic) {
     const SegmentLeader& leader = *reign.leader;
     // A copy whose node went for good since it answered would have the command refused for ever.
@@ -378,6 +412,8 @@ void SegmentNode::propose_rollover(const Reign& reign, const Topic& topic) {
         }
         return;
     }
+    // An open segment stays readable, whereas a seal that cannot finish leaves no leader.
+    if (!leader.fenced() && !topic.is_companion() && lacks_space_for_seal(leader, topic)) return;
     // It was fenced, too few replicas are left to commit what is in flight, or too few of those
     // that did are left: others must be found, or made.
     const bool no_end =

@@ -71,6 +71,8 @@ struct SegmentNodeOptions {
     // Returns true if the store lacks this replica, and a disk that is offline may have it.  Such a
     // replica has lost its promises.  The function is null if no disk can go offline.
     std::function<bool(const SegmentKey&)> is_lost = {};
+    // The seals of this shard can expect to copy this much in total to a full disk.
+    std::uint64_t full_disk_copy_bytes = 0;
     // Returns how many bytes background copies may still write to the disk of this replica.
     std::function<std::uint64_t(const SegmentKey&)> copy_headroom = [](const SegmentKey&) {
         return UINT64_MAX;
@@ -182,6 +184,8 @@ private:
         std::uint64_t lag_rollover_from = 0;
         std::uint64_t link_delay_at = 0;      // The last tick at which its drain waited for a link.
         std::uint64_t share_drain_until = 0;  // A hand-over waits for share groups until this tick.
+        // The least that the broker has stored since the segment opened.
+        std::uint64_t min_stored_bytes = UINT64_MAX;
         Backoff producer_requests;
         // Replaces LeaderOptions::settle_ticks if this broker led the previous segment to its end.
         std::optional<std::uint32_t> settle_ticks;
@@ -283,6 +287,8 @@ private:
     void begin_rollover(Reign& reign, const Topic& topic);
     void hurry_rollover(TopicId topic);
     void propose_rollover(const Reign& reign, const Topic& topic);
+    // Returns true if a seal would need a full follower that cannot store the records it lacks.
+    bool lacks_space_for_seal(const SegmentLeader& leader, const Topic& partition) const;
     std::optional<NextSegment> place_next(const Reign& reign, const Topic& topic);
 
     // node_repair.cc

@@ -61,6 +61,13 @@ void DiskBudget::recompute(const wal::WritePosition& position) {
     if (!is_full() || now != DiskLevel::kFull) full_at_lsn_ = position_.end_lsn;
     has_had_space_ = has_had_space_ || now != DiskLevel::kFull;
     const std::uint64_t overdrawn = position_.end_lsn - full_at_lsn_;
+    // A restart must not renew the share of compaction, which leaves the rest to failovers.
+    const std::uint64_t used =
+        has_had_space_ ? overdrawn : excess_over(position_.end_lsn, position_.file_lsn);
+    const std::uint64_t compaction_share =
+        available < file_bytes_
+            ? 0
+            : std::max(file_bytes_, excess_over(available, 2 * file_bytes_)) / 2;
     balance_ = {
         .available_bytes = available,
         .reserve_bytes = reserve,
@@ -68,7 +75,8 @@ void DiskBudget::recompute(const wal::WritePosition& position) {
         .stored_bytes = measured_.usage.live_bytes,
         .accepts_replication = has_had_space_ && overdrawn < file_bytes_ / 4,
         .accepts_failover_copies =
-            overdrawn < std::max(file_bytes_ / 4 * 3, excess_over(available, 2 * file_bytes_))};
+            overdrawn < std::max(file_bytes_ / 4 * 3, excess_over(available, 2 * file_bytes_)),
+        .accepts_compaction = now != DiskLevel::kFull || used < compaction_share};
     level_ = now;
     backlog_bytes_ = excess_over(available, reserve + file_bytes_) + file_bytes_ / 4;
     pressure_.is_low = is_low();

@@ -37,6 +37,7 @@ struct DiskBalance {
     // records that a failover has to copy.
     bool accepts_replication = true;
     bool accepts_failover_copies = true;
+    bool accepts_compaction = true;  // Compaction has not used up its share of the reserve.
 };
 
 // Thread-safe, and without I/O.  It limits nothing until it gets a measurement of a known size.

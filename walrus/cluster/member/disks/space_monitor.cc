@@ -39,6 +39,8 @@ void SpaceMonitor::tick() {
         if (!parts_.placement.is_online(number)) continue;
         measure(number, disk);
         if (update_level(number, disk)) is_report_due = true;
+        const bool accepts = store(number).budget().balance().accepts_compaction;
+        if (std::exchange(disk.accepts_compaction, accepts) != accepts) is_report_due = true;
     }
     if (is_report_due && store(0).budget().is_measured())
         parts_.segments.report_disks(make_report());
@@ -109,6 +111,7 @@ cluster::DiskReport SpaceMonitor::make_report() const {
         report.is_any_full = report.is_any_full || disk.level == DiskLevel::kFull;
         report.are_all_full = report.are_all_full && disk.level == DiskLevel::kFull;
         report.accepts_leaders = report.accepts_leaders || disk.level < DiskLevel::kLastFile;
+        report.accepts_compaction = report.accepts_compaction && disk.accepts_compaction;
         if (!store(number).budget().is_measured()) continue;
         const replica_store::DiskBalance balance = store(number).budget().balance();
         report.stored_bytes += balance.stored_bytes;

@@ -33,6 +33,7 @@ public:
 private:
     struct Disk {
         replica_store::DiskLevel level = replica_store::DiskLevel::kOk;
+        bool accepts_compaction = true;
         bool is_measuring = false;
         std::uint64_t measured_tick = 0;
         std::uint64_t maintained_tick = 0;  // The tick at which the reserve file was checked.

@@ -97,12 +97,22 @@ std::size_t serving_nodes(const ClusterData& data) {
         std::ranges::count_if(data.nodes, [](const auto& entry) { return entry.second.serves(); }));
 }
 
-// I7: A holders, or every node there is; each distinct and live.
+bool is_down_replica(const ClusterData& data, const Segment& segment, const ReplicaId& replica) {
+    const auto found = data.nodes.find(replica.node);
+    return found != data.nodes.end() && found->second.state == NodeState::kDown &&
+           found->second.disk == replica.disk && segment.has_replica(replica.node);
+}
+
+// I7: A holders, or every node there is; each distinct and live.  With `allows_down`, all but the
+// first may also be replicas of the segment on brokers that are down.
 Outcome check_holders(const ClusterData& data, const Segment& segment,
-                      const std::vector<ReplicaId>& holders, std::size_t wanted) {
+                      const std::vector<ReplicaId>& holders, std::size_t wanted,
+                      bool allows_down = false) {
     std::vector<NodeId> nodes;
     for (const ReplicaId& holder : holders) {
-        if (!is_live_copy(data, holder)) return Outcome::kStaleNode;
+        const bool may_be_down = allows_down && !nodes.empty();
+        if (!is_live_copy(data, holder) && !(may_be_down && is_down_replica(data, segment, holder)))
+            return Outcome::kStaleNode;
         // A member of the segment counts only with the disk it had (I12).
         const ReplicaId* member = segment.replica(holder.node);
         if (member != nullptr && *member != holder) return Outcome::kStaleNode;
@@ -166,7 +176,8 @@ CommandResult apply_body(ClusterData& data, Index index, const Seal& command) {
     }
     if (!possible(segment, command.content)) return target.reject(Outcome::kInvalid);
     if (!room_after(segment.base + command.content.length)) return target.reject(Outcome::kLimit);
-    check = check_holders(data, segment, command.holders, segment.ack_quorum);
+    check = check_holders(data, segment, command.holders, segment.ack_quorum,
+                          version_state(data).current >= kClusterVersion7);
     if (check != Outcome::kApplied) return target.reject(check);
     if (command.next) {
         check = check_next(data, target.topic->config, *command.next);

@@ -55,6 +55,15 @@ NodeId leader_on_better_disks(const ClusterData& data, const Topic& partition,
 
 }  // namespace
 
+std::uint64_t max_segment_bytes(const DiskReport& disks, std::uint64_t min_stored_bytes) {
+    constexpr std::uint64_t kRolloversPerDisk = 16;
+    constexpr std::uint64_t kSmallSegmentsPerDisk = 16'384;  // It bounds the added metadata.
+    const std::uint64_t capacity = disks.stored_bytes + disks.copy_headroom_bytes;
+    const bool has_grown = disks.stored_bytes - min_stored_bytes >= capacity / kRolloversPerDisk;
+    return std::max(kWorthSealingBytes,
+                    capacity / (has_grown ? kSmallSegmentsPerDisk : kRolloversPerDisk));
+}
+
 NodeId leader_after_space_rollover(const ClusterData& data, const Topic& partition, const Mark& end,
                                    const BrokerConditions& conditions) {
     const DiskReports& disks = conditions.disks;

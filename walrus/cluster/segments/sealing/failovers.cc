@@ -29,6 +29,28 @@ NodeId only_replica(const Topic& topic) {
                                                                         : kNobody;
 }
 
+// Tells the coordinator which brokers are spare, full or down.
+void describe_brokers(const ClusterState& state, const DiskReports& disks, const Topic& partition,
+                      SealCoordinator& coordinator) {
+    std::vector<ReplicaId> spares;
+    std::set<NodeId> full;
+    std::set<NodeId> down;
+    for (const auto& [id, node] : state.data().nodes) {
+        const ReplicaId* const replica = partition.last().replica(id);
+        if (disks.is_full(id, partition.id)) full.insert(id);
+        if (replica == nullptr && node.state == NodeState::kLive) spares.push_back({id, node.disk});
+        if (replica != nullptr && replica->disk == node.disk && node.state == NodeState::kDown &&
+            state.cluster_version() >= kClusterVersion7)
+            down.insert(id);
+    }
+    std::ranges::sort(spares, {}, [&](const ReplicaId& spare) {
+        return std::pair(full.contains(spare.node), spare.node);
+    });
+    coordinator.set_spares(std::move(spares));
+    coordinator.set_full(std::move(full));
+    coordinator.set_down(std::move(down));
+}
+
 }  // namespace
 
 Failovers::Failovers(const Options& options, NodeId self, const ClusterState& state,
@@ -182,13 +204,8 @@ void Failovers::start_seal(const Topic& topic, Failover& failover, Output& out) 
         segment.replicas, [&](const ReplicaId& copy) { return is_live_copy(state_.data(), copy); });
     // Too few members are left: nobody needs to be waited for.
     if (static_cast<std::size_t>(members) < segment.ack_quorum) options.patience_ticks = 0;
-    std::vector<ReplicaId> spares;
-    for (const auto& [id, node] : state_.data().nodes) {
-        if (node.state == NodeState::kLive && !segment.has_replica(id))
-            spares.push_back({id, node.disk});
-    }
     SealCoordinator& coordinator = failover.coordinator.emplace(options, self_, topic.id, segment);
-    coordinator.set_spares(std::move(spares));
+    describe_brokers(state_, health_.disks(), topic, coordinator);
     coordinator.set_serving(serving());
     coordinator.start(out);
     failover.sealing_since = ticks_;
@@ -199,6 +216,8 @@ void Failovers::start_seal(const Topic& topic, Failover& failover, Output& out) 
 void Failovers::continue_seal(const Topic& topic, Failover& failover, Output& out) {
     if (!failover.coordinator) return;
     SealCoordinator& coordinator = *failover.coordinator;
+    if (health_.disks().is_any_full())
+        describe_brokers(state_, health_.disks(), topic, coordinator);
     // What was enough while other nodes were down is refused since those are back.
     coordinator.set_serving(serving());
     // A replica with a slow disk can need longer than one attempt, so the attempts grow longer.

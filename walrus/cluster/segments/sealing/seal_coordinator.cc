@@ -111,14 +111,48 @@ void SealCoordinator::add_target(const ReplicaId& target, Output& out) {
 
 void SealCoordinator::add_spares(Output& out) {
     if (ticks_ < options_.patience_ticks) return;
-    const auto usable =
-        std::ranges::count_if(copiers_, [](const TailCopier& copier) { return !copier.failed(); });
-    std::size_t hopeful = 1 + static_cast<std::size_t>(usable);
-    while (hopeful < enough_ && !spares_.empty()) {
-        add_target(spares_.front(), out);
-        spares_.erase(spares_.begin());
-        ++hopeful;
+    for (; !spares_.empty(); spares_.erase(spares_.begin())) {
+        const ReplicaId spare = spares_.front();
+        std::size_t hopeful = 1;
+        bool is_target = false;
+        for (const TailCopier& copier : copiers_) {
+            const NodeId target = copier.job().target.node;
+            const bool is_worse =
+                !copier.done() && full_.contains(target) && !full_.contains(spare.node);
+            if (!copier.failed() && !is_worse) ++hopeful;
+            is_target = is_target || target == spare.node;
+        }
+        if (hopeful >= enough_) return;
+        if (!is_target) add_target(spare, out);
     }
+}
+
+bool SealCoordinator::waits_for_space() const {
+    constexpr std::uint32_t kFullDiskCopyTicks = 30;
+    bool waits = false;
+    for (const TailCopier& copier : copiers_) {
+        if (copier.done() || copier.failed()) continue;
+        if (!full_.contains(copier.job().target.node)) return false;
+        waits = true;
+    }
+    return waits && ticks_ >= kFullDiskCopyTicks;
+}
+
+// A high watermark at the end proves that A replicas have stored everything.  If all but A replicas
+// are known to lack the end, the remaining ones are those A.
+std::vector<ReplicaId> SealCoordinator::complete_down_replicas() const {
+    if (!end_) return {};
+    bool is_committed = false;
+    std::size_t candidates = segment_.replicas.size();
+    for (const auto& [node, reply] : replies_) {
+        is_committed = is_committed || reply.high_watermark >= end_->length;
+        if (!reply.lossy && reply.length < end_->length) --candidates;
+    }
+    if (!is_committed || candidates != segment_.ack_quorum) return {};
+    std::vector<ReplicaId> complete;
+    for (const ReplicaId& replica : segment_.replicas)
+        if (down_.contains(replica.node) && !heard(replica.node)) complete.push_back(replica);
+    return complete;
 }
 
 void SealCoordinator::on(NodeId from, const AppendReply& reply, Output& out) {
@@ -146,6 +180,8 @@ std::optional<SealCoordinator::Found> SealCoordinator::found() const {
             found.holders.push_back(copier.job().target);
         }
     }
+    if (found.holders.size() < enough_ && waits_for_space())
+        for (const ReplicaId& replica : complete_down_replicas()) found.holders.push_back(replica);
     if (found.holders.size() < enough_) return {};
     return found;
 }

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -33,6 +34,10 @@ public:
 
     // Nodes without a copy that may become holders, best first.
     void set_spares(std::vector<ReplicaId> spares) { spares_ = std::move(spares); }
+    // Sets the brokers with a full disk, to which a copy may never finish.
+    void set_full(std::set<NodeId> brokers) { full_ = std::move(brokers); }
+    // Sets the brokers that are down, but that the Seal command may name as complete replicas.
+    void set_down(std::set<NodeId> brokers) { down_ = std::move(brokers); }
     // How many nodes serve now: A holders are enough, or fewer when fewer nodes live.
     void set_serving(std::size_t nodes);
 
@@ -73,6 +78,10 @@ private:
     void decide(Output& out);
     void add_target(const ReplicaId& target, Output& out);
     void add_spares(Output& out);
+    // Returns true if copies have been running for a while, and all of them go to full disks.
+    bool waits_for_space() const;
+    // Returns the replicas on down brokers that must have acknowledged the whole segment.
+    std::vector<ReplicaId> complete_down_replicas() const;
     std::uint64_t least_length() const;
     // The reply whose copy is the segment's content.
     std::map<NodeId, FenceReply>::const_iterator best_reply() const;
@@ -84,6 +93,8 @@ private:
     SegmentKey key_;
     Segment segment_;
     std::vector<ReplicaId> spares_;
+    std::set<NodeId> full_;
+    std::set<NodeId> down_;
     std::size_t enough_;
     std::map<NodeId, FenceReply> replies_;  // Of registered disks only.
     std::optional<Mark> end_;
