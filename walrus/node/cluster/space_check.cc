@@ -25,11 +25,13 @@ SpaceCheck::SpaceCheck(const cluster::ClusterState& state, cluster::DiskReports 
 }
 
 void SpaceCheck::visit(const cluster::Topic& partition, const cluster::Segment& segment) {
-    const bool is_replaceable =
-        segment.replicas.size() > 1 &&
-        segment.replicas.size() <= partition.config.replication_factor &&
-        std::ranges::any_of(live_, [&](cluster::NodeId id) { return !segment.has_replica(id); });
+    const std::size_t wanted = partition.config.replication_factor;
     for (const cluster::ReplicaId& replica : segment.replicas) {
+        // With fewer other brokers, each of them needs a replica whether or not this one is lost.
+        const std::size_t others =
+            live_.size() - (std::ranges::binary_search(live_, replica.node) ? 1 : 0);
+        const bool is_replaceable =
+            segment.replicas.size() > 1 && segment.replicas.size() <= wanted && others >= wanted;
         Stored& stored = stored_[replica.node];
         if (segment.state == cluster::SegmentState::kSealed) {
             stored.sealed_bytes += segment.bytes;

@@ -34,6 +34,7 @@ public:
     LossEstimate worst_loss() const;
     // Describes the full and low disks of the live brokers other than `ignored`.
     std::vector<std::string> shortages(cluster::NodeId ignored = cluster::kNobody) const;
+    const cluster::DiskReports& disks() const { return disks_; }
 
 private:
     // A replica is replaceable if repair would copy it to another broker.
