@@ -133,7 +133,9 @@ ExitCode Context::fail(const Error& error) const {
     fmt::print(stderr, "walrus-cli: {}\n", printable(error.message));
     const char* const text =
         is_login_error(error) ? "Check the sasl.* properties given with -X." : advice(error.code);
-    if (text != nullptr && !quiet) fmt::print(stderr, "  {}\n", text);
+    // This timeout is a response of the broker, and names the next step itself.
+    const bool has_advice = error.message.starts_with("the operation is still in progress");
+    if (text != nullptr && !has_advice && !quiet) fmt::print(stderr, "  {}\n", text);
     return exit_code(error.code);
 }
 

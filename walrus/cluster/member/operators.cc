@@ -1,5 +1,7 @@
 #include "walrus/cluster/member/operators.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -17,6 +19,8 @@ using cluster::SegmentState;
 
 constexpr std::uint64_t kStepTicks = 2;  // Between two looks at what goes on.
 constexpr std::uint64_t kScanExpiryTicks = 200;
+// The broker that runs an operation responds this long before the caller stops waiting.
+constexpr std::uint64_t kResponseMarginMs = 500;
 constexpr const char* kNoController = "no controller is known: too few brokers are up or reachable";
 
 std::string name_of(NodeId node) {
@@ -33,6 +37,41 @@ Error not_leader() {
 
 const cluster::Topic* find_topic(const cluster::ClusterState& state, const std::string& name) {
     return state.find_topic(name);
+}
+
+// Lists the brokers that are low on space, or have too little for a segment of the broker
+// `leaving`. It examines a bounded number of segments.
+std::string brokers_without_space(const OperationContext& context, NodeId leaving) {
+    std::uint64_t largest_bytes = 0;
+    const auto visit = [&](const cluster::Topic&, const cluster::Segment& segment) {
+        if (segment.has_replica(leaving)) largest_bytes = std::max(largest_bytes, segment.bytes);
+        return 1U;
+    };
+    cluster::SegmentCursor().advance(context.state.data(), kChecksPerStep, visit);
+    const cluster::DiskReports& disks = context.segments.node().disks();
+    std::string names;
+    for (const auto& [id, node] : context.state.data().nodes) {
+        if (id == leaving || node.state != NodeState::kLive) continue;
+        if (disks.has_low_disk(id) || !disks.has_space_for_copy(id, largest_bytes))
+            names += (names.empty() ? "" : ", ") + name_of(id);
+    }
+    return names;
+}
+
+// Returns the error for an operation that outlasts its request, with the cause if it is known.
+Error still_in_progress(const OperationContext& context, const Operation& operation) {
+    const std::string low = operation.kind == OperationKind::kRemove
+                                ? brokers_without_space(context, operation.node)
+                                : "";
+    if (low.empty())
+        return {Errc::kTimeout,
+                "the operation is still in progress; repeat the request to wait for it"};
+    return {Errc::kTimeout,
+            fmt::format(
+                "the operation is still in progress, and the replicas of broker {} cannot move to "
+                "disks that are low on space ({}); delete topics, lower their retention, enlarge "
+                "the disks or add a broker, and repeat the request to wait for the decommission",
+                operation.node, low)};
 }
 
 }  // namespace
@@ -88,8 +127,9 @@ void Operators::route(const std::shared_ptr<Asked>& asked) {
     asked->sent_to = target;
     const std::uint64_t now = parts_.now_ms();
     const std::uint64_t left = asked->deadline_ms > now ? asked->deadline_ms - now : 1;
-    parts_.calls.call(target, encode(asked->operation, left), asked->deadline_ms,
-                      [this, asked, target](const Result<std::string>& bytes) {
+    parts_.calls.call(target,
+                      encode(asked->operation, left - std::min(left / 4, kResponseMarginMs)),
+                      asked->deadline_ms, [this, asked, target](const Result<std::string>& bytes) {
                           if (asked->sent_to != target) return;
                           answered(asked, bytes ? decode_operation_answer(*bytes) : bytes.error());
                       });
@@ -131,11 +171,7 @@ void Operators::tick() {
         for (const RunningPtr& each : running) {
             if (!each->result) each->result = step(each);
             const bool late = !each->result && now >= each->deadline_ms;
-            if (late) {
-                each->result = Error{Errc::kTimeout,
-                                     "the operation is still in progress; repeat the request to "
-                                     "wait for it"};
-            }
+            if (late) each->result = still_in_progress(parts_, each->operation);
             if (each->result && each->done) std::exchange(each->done, nullptr)(*each->result);
         }
         std::erase_if(running_, [](const RunningPtr& each) { return !each->done; });
