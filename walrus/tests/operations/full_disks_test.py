@@ -125,13 +125,13 @@ class FullDisks(unittest.TestCase):
             self.acknowledged.setdefault(topic, []).append(offset)
         return error
 
-    def fill(self, topics: list[str]) -> None:
+    def fill(self, topics: list[str], records: bytes = LARGE) -> None:
         """Interleaves the topics until all of them have been rejected for a whole second."""
         written_at = time.monotonic()
 
         def is_full() -> bool:
             nonlocal written_at
-            while 0 in (errors := {self.produce(topic, LARGE) for topic in topics}):
+            while 0 in (errors := {self.produce(topic, records) for topic in topics}):
                 written_at = time.monotonic()
             return errors == {KAFKA_STORAGE_ERROR} and time.monotonic() > written_at + 1
         until("every topic to be rejected", is_full, 5 * PATIENCE_S, 0.1)
@@ -147,9 +147,9 @@ class FullDisks(unittest.TestCase):
             # Fetch fails for a moment while the leader changes.
             with self.leader(topic) as client, contextlib.suppress(AssertionError):
                 while missing and (batches := fetch_batches(client, topic, min(missing))):
-                    if batches[0].first != min(missing):
+                    if batches[0].last != min(missing):
                         break
-                    missing.difference_update(each.first for each in batches)
+                    missing.difference_update(each.last for each in batches)
             return not missing
         for topic in topics:
             offsets = set(self.acknowledged[topic])
@@ -201,18 +201,31 @@ class FullDisks(unittest.TestCase):
         topics = self.create("trimmed")
         self.fill(topics)
         for topic in topics:
+            offset = self.acknowledged[topic][-1] * 95 // 100
+
             def is_deleted() -> bool:
                 with self.leader(topic) as client:
-                    return delete_records(client, topic, -1) == 0
+                    return delete_records(client, topic, offset) == 0
             until("DeleteRecords", is_deleted)
         self.expect_writes(topics, "DeleteRecords")
-        for config, at_first in (("retention.ms", {}),
-                                 ("retention.bytes", {"segment.bytes": str(1 << 20)})):
-            topics = self.create(config, at_first)
+        for config in ("retention.ms", "retention.bytes"):
+            topics = self.create(config)
             self.fill(topics)
             for topic in topics:
                 self.cli("topics", "alter", topic, "--config", f"{config}=1000")
             self.expect_writes(topics, f"lowering {config}")
+
+    def test_compaction_frees_full_disks(self) -> None:
+        self.add_brokers(BROKERS)
+        others = self.create("other")
+        topics = self.create("table", {"cleanup.policy": "compact",
+                                       "min.compaction.lag.ms": "3600000"})
+        self.fill(topics, batch(bytes(100_000), b"key"))
+        for topic in topics:
+            self.cli("topics", "alter", topic, "--config", "min.compaction.lag.ms=0")
+            del self.acknowledged[topic][:-1]
+        self.expect_writes(others, "allowing compaction")
+        self.expect_records(topics)
 
     def test_brokers_start_after_another_program_has_taken_the_last_byte(self) -> None:
         self.add_brokers(BROKERS)
@@ -261,7 +274,14 @@ class FullDisks(unittest.TestCase):
         full = self.servers[2]
         self.assertEqual(metric(full, "walrus_disk_full"), 1)
         self.assertGreaterEqual(metric(full, "walrus_disk_available_bytes"), FILE_BYTES)
-        self.assertIn("broker 3 has a full disk", self.cli("cluster", "may-stop", "1", check=False))
+        self.assertRegex(self.cli("cluster", "may-stop", "1", check=False),
+                         r"(?s)must not be stopped.*broker 3 has a full disk")
+        until("missing replicas", lambda: metric(full, "walrus_under_replicated_segments"))
+        self.assertEqual(metric(full, "walrus_broker_loss_needed_bytes"), 0)
+        self.assertEqual(self.servers[1].end(), 0)
+        self.expect_records(topics)
+        self.servers[1].start()
+        self.await_brokers()
         self.enlarge(self.disks[2])
         until("space", lambda: metric(full, "walrus_disk_low") == 0)
         until("the repair", lambda: metric(full, "walrus_under_replicated_segments") == 0)
@@ -291,6 +311,9 @@ class FullDisks(unittest.TestCase):
         self.cli("cluster", "repair")
         self.expect_writes(kept, "stopping a broker")
         self.assertIn("are paused", self.cli("doctor", check=False))
+        waiting = self.cli("--yes", "--timeout", "7s", "cluster", "decommission", "4", check=False)
+        self.assertIn("low on space", waiting)
+        self.assertNotIn("credentials", waiting)
         for topic in deleted:
             self.cli("topics", "delete", "--yes", topic)
         until("the repair", lambda: metric(first, "walrus_under_replicated_segments") == 0)

@@ -1,6 +1,7 @@
 // Brokers whose disks fill up.
 #include <gtest/gtest.h>
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -133,6 +134,101 @@ TEST_F(FullDisksTest, AFullDiskBlocksOnlyItsPartitionsAndGetsNoNewOnes) {
     }
     members_.kill(2);
     members_.kill(3);
+}
+
+// Broker 1 leads, and broker 3 is full and lacks more records than its reserve can take.
+class FullFollowerTest : public FullDisksTest {
+protected:
+    static constexpr std::size_t kRecords = 160;
+
+    void SetUp() override {
+        limit_disk(3);
+        ASSERT_TRUE(members_.make_cluster({1, 2, 3}));
+        topic_ = members_.create_topic(1, "events", triple_config());
+        for (std::size_t i = 0; i < kRecords; ++i) {
+            ASSERT_TRUE(members_.append(topic_, record_));
+            members_.run_for(50);
+        }
+        members_.run_for(1'000);
+        ASSERT_EQ(members_.leader_of(topic_), &members_[1]);
+        ASSERT_EQ(members_[1].state().topic(topic_)->segments.size(), 1U);
+    }
+    void send_record() {
+        members_[1].append(topic_, {.records = 1, .data = Payload(record_)},
+                           [](const cluster::AppendDone&) {});
+    }
+    Result<std::string> decommission(cluster::NodeId id) {
+        std::optional<Result<std::string>> result;
+        members_[3].operate({.kind = OperationKind::kRemove, .node = id}, 20'000,
+                            [&](const Result<std::string>& done) { result = done; });
+        members_.run_until([&] { return result.has_value(); });
+        return result.value_or(Error{Errc::kClosed, "no response"});
+    }
+    void add_broker(cluster::NodeId id = 4) {
+        ASSERT_TRUE(members_.join(id, TestMembers::address_of(3)));
+        ASSERT_TRUE(members_.start(id));
+    }
+
+    cluster::TopicId topic_ = 0;
+};
+
+TEST_F(FullFollowerTest, TheLeaderServesReadsUntilANewBrokerReplacesTheOtherFollower) {
+    members_.kill(2);
+    send_record();
+    members_.run_for(10'000);
+    ASSERT_EQ(members_.leader_of(topic_), &members_[1]);
+    EXPECT_FALSE(admits(topic_));
+    EXPECT_EQ(members_.read_all(1, topic_).size(), kRecords);
+    add_broker();
+    EXPECT_TRUE(members_.append(topic_, "with the new broker"));
+    EXPECT_TRUE(decommission(2));
+}
+
+TEST_F(FullFollowerTest, WritesResumeWhenTheOtherFollowerReturns) {
+    members_.kill(2);
+    members_.run_for(10'000);
+    ASSERT_EQ(members_.leader_of(topic_), &members_[1]);
+    ASSERT_TRUE(members_.start(2));
+    EXPECT_EQ(members_.append(topic_, "after the return"), Offset{kRecords});
+}
+
+TEST_F(FullFollowerTest, ACrashedLeaderThatAcknowledgedEverythingCountsAsAReplica) {
+    members_.cut_power(1);
+    members_.run_for(10'000);
+    ASSERT_NE(members_.leader_of(topic_), nullptr);
+    EXPECT_EQ(members_.read_all(2, topic_).size(), kRecords);
+    ASSERT_TRUE(members_.start(1));
+    ASSERT_TRUE(members_.wait_for_live(3));
+    members_.kill(2);
+    members_.run_for(10'000);
+    EXPECT_EQ(members_.read_all(1, topic_).size(), kRecords);
+}
+
+TEST_F(FullFollowerTest, AnUncommittedEndIsSealedOnlyWithASecondReplica) {
+    members_.network().set_delay_ms(20);
+    send_record();
+    members_.run_for(30);
+    members_.cut_power(1);
+    members_.network().set_delay_ms(0);
+    members_.run_for(10'000);
+    EXPECT_EQ(members_[2].state().segment({topic_, 1})->state, cluster::SegmentState::kSealing);
+    add_broker();
+    EXPECT_EQ(members_.append(topic_, "with the new broker"), Offset{kRecords + 1});
+}
+
+TEST_F(FullFollowerTest, ADecommissionThatWaitsForSpaceNamesTheCause) {
+    members_[1].roll_over(topic_);
+    add_broker();
+    members_.run_for(10'000);
+    members_.kill(2);
+    members_.run_for(10'000);
+    const Result<std::string> waiting = decommission(2);
+    ASSERT_FALSE(waiting);
+    EXPECT_NE(waiting.error().message.find("low on space (broker 3)"), std::string::npos)
+        << waiting.error().message;
+    add_broker(5);
+    const Result<std::string> result = decommission(2);
+    EXPECT_TRUE(result) << result.error().message;
 }
 
 TEST(DiskBudgetDefaults, TheyFollowTheSpaceThatTheBrokerCanUse) {

@@ -41,9 +41,10 @@ def varint(number: int) -> bytes:
     return bytes(out)
 
 
-def batch(value: bytes) -> bytes:
+def batch(value: bytes, key: bytes | None = None) -> bytes:
     """A record batch v2 of one record."""
-    record = b"\0" + varint(0) + varint(0) + varint(-1) + varint(len(value)) + value + varint(0)
+    key_field = varint(-1) if key is None else varint(len(key)) + key
+    record = b"\0" + varint(0) + varint(0) + key_field + varint(len(value)) + value + varint(0)
     record = varint(len(record)) + record
     checked = struct.pack(">hiqqqhii", 0, 0, 1_000, 1_000, -1, -1, -1, 1) + record
     body = struct.pack(">ibI", -1, 2, crc32c(checked)) + checked
