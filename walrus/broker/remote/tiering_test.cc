@@ -117,6 +117,7 @@ TEST_F(Tiering, DeletingTheTopicsEmptiesTheBucketButForObjectsOfOthers) {
     ASSERT_TRUE(cluster_.await_offload("t", 30));
     ASSERT_TRUE(world_.drop(1, "t"));
     ASSERT_TRUE(world_.run_until([&] { return cluster_.data().objects.empty(); }));
+    world_.run_until([&] { return bucket_.names("objects").size() < 2; });  // The next sweep.
     EXPECT_EQ(bucket_.names("objects"), Texts{"objects/holiday.jpg"});
     EXPECT_EQ(cluster_.status().size_bytes, 0U);
 }

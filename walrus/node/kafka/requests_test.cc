@@ -71,7 +71,8 @@ struct Behind final : broker::Notebook {
     std::string_view read(std::string_view) const override { return {}; }
     std::vector<std::string> names(const std::string&) const override { return {}; }
     void write(std::string, Edit, broker::StatusCallback) override {}
-    void read_barrier(broker::StatusCallback done) override { done({}); }
+    void read_barrier(broker::StatusCallback done) override { barrier = std::move(done); }
+    broker::StatusCallback barrier;
     std::uint64_t applied = 0;
 };
 
@@ -92,6 +93,7 @@ TEST_F(RequestsTest, WhatNeedsAllTopicsWaitsForTheNodeToCatchUp) {
     EXPECT_FALSE(answered(list));
     EXPECT_FALSE(answered(change));
     notes.applied = 1;
+    notes.barrier({});
     loop.advance_ms(10);
     EXPECT_TRUE(answered(list));
     EXPECT_TRUE(answered(change));
