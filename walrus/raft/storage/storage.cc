@@ -169,8 +169,16 @@ Status Storage::remove_leftovers() {
 // Every opening writes everything anew: then however many openings there are, the log holds what
 // one of them wrote and what came after it.
 Status Storage::begin_boot() {
-    WALRUS_RETURN_IF_ERROR(write_checkpoint(state_.boot() + 1));
-    return flush();
+    const std::uint64_t boot = state_.boot() + 1;
+    Status written = write_checkpoint(boot);
+    const auto lacks_space = [&] { return !written && written.error().code == Errc::kNoSpace; };
+    // The previous run may have ended before it recycled the files that it no longer needed.
+    if (lacks_space() && wal_->run_retention().value_or(0U) > 0) written = write_checkpoint(boot);
+    if (written) written = flush();
+    if (!lacks_space()) return written;
+    // Only a running broker can free space.  No counted boot has the highest of the 32 bits.
+    uncounted_boot_ = options_.random->next() >> 32 | 1U << 31;
+    return {};
 }
 
 Status Storage::close() {
@@ -418,7 +426,7 @@ Status Storage::move_head(Offset to) {
 
 SnapshotPlace Storage::new_place() {
     // Unique as long as a boot makes fewer than 2^32.
-    const std::uint64_t serial = (state_.boot() << 32) | ++snapshots_made_;
+    const std::uint64_t serial = (boot() << 32) | ++snapshots_made_;
     return {options_.env, snapshot_directory(options_), options_.cluster, serial};
 }
 

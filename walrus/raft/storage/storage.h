@@ -75,6 +75,7 @@ public:
                          const FirstState& first_state = {});
 
     // Recovers, counts the opening and returns when that is durable.  Removes what crashes left.
+    // It also succeeds on a full disk, and writes then fail with kNoSpace until there is space.
     // kNotFound: there is no store; a node that lost its disk must come back as another node.
     // kInvalidArgument: it belongs to another cluster or node.  kBusy: it is open elsewhere.
     // kCorruption: what was promised is damaged; the node must be replaced, not repaired.
@@ -87,7 +88,7 @@ public:
 
     const Identity& identity() const { return state_.identity(); }
     // How often the store was opened, this time included.  Read ids made from it never repeat.
-    std::uint64_t boot() const { return state_.boot(); }
+    std::uint64_t boot() const { return uncounted_boot_.value_or(state_.boot()); }
     // For Raft::open().  The state machine starts from open_snapshot(), or empty at index 0.
     raft::Restored restored() const { return state_.restored(); }
     // For raft::Options::max_payload_bytes.
@@ -211,6 +212,8 @@ private:
     Lsn end_;                         // Of the last frame.
     Lsn checkpoint_end_;              // Of the last checkpoint.
     bool checkpoint_needed_ = false;  // state_ is ahead of the log.
+    // A random number stands in for the boot number if the disk was too full to store the next one.
+    std::optional<std::uint64_t> uncounted_boot_;
     bool is_low_on_space_ = false;
     std::vector<std::uint64_t> superseded_;  // Snapshot files that the log may still name.
     std::deque<Chore> chores_;

@@ -421,6 +421,26 @@ TEST_F(StorageTest, AFullDiskRefusesAndTheSameBatchGoesThroughLater) {
     EXPECT_EQ(store_->restored().entries, before.entries);
 }
 
+TEST_F(StorageTest, ItOpensWithoutSpaceForACheckpointAndWritesOneLater) {
+    open();
+    env_->set_capacity(env_->used_bytes());
+    raft::Index next = 1;
+    for (; store_->submit(batches_.sync({1, 2, 0}, {command(next, 1, std::string(4000, 'x'))}));
+         ++next)
+        ASSERT_TRUE(store_->flush());
+    for (int start = 0; start < 3; ++start) {
+        const std::uint64_t previous_boot = store_->boot();
+        ASSERT_NO_FATAL_FAILURE(open());
+        EXPECT_GT(store_->boot(), 1U << 31) << "the checkpoint must not fit";
+        EXPECT_NE(store_->boot(), previous_boot);
+        EXPECT_EQ(store_->restored().entries.size(), next - 1);
+    }
+    env_->set_capacity(64 << 20);
+    submit_durably(batches_.sync({1, 2, 0}, commands(next, next, 1)));
+    crash_and_open();
+    EXPECT_EQ(store_->restored().entries.size(), next);
+}
+
 TEST_F(StorageTest, AnInstallOfASnapshotThatIsNotThereIsRefused) {
     open();
     fill();
