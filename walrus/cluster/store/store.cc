@@ -365,8 +365,13 @@ Result<ReplicaStore::Copy*> ReplicaStore::copy_for(const cluster::SegmentKey& ke
     if (const auto found = copies_.find(key); found != copies_.end()) return &found->second;
     if (Copy* retired = reactivate(key)) return retired;
     const auto last = removing_.find(key);
-    const Result<CopyLog*> log =
+    // The WAL of class disk always exists and keeps every promise.  It takes the replica if there
+    // is no space for the first files of another WAL, because a failover has to store its fence.
+    if (shared_->wals.find(kept) == nullptr && budget().is_full())
+        kept = cluster::Durability::kDisk;
+    Result<CopyLog*> log =
         last != removing_.end() ? Result<CopyLog*>(last->second) : writer_for(kept);
+    if (!log && log.error().code == Errc::kNoSpace) log = &disk_log();
     if (!log) return log.error();
     Copy& copy = copies_[key];
     if (++last_life_ == 0) ++last_life_;

@@ -56,6 +56,19 @@ TEST_P(StoreClassesTest, RecordsAreReportedAtOnceAndSurviveTheProcess) {
     EXPECT_EQ(read.batches.size(), 2U);
 }
 
+TEST_P(StoreClassesTest, TheWalOfClassDiskStandsInIfThereIsNoSpaceForAnother) {
+    open();
+    env_->set_capacity(env_->used_bytes() + (16 << 10));
+    store_->write(maker_.store({batch("a")}));
+    ASSERT_TRUE(store_->flush());
+    EXPECT_EQ(store_->take_done(), (std::vector<Done>{{kKey, 1}}));
+    const std::uint64_t capacity = env_->used_bytes() + (16 << 10);
+    env_ = env_->after_crash({CrashKind::kKill, Unsynced::kDrop, 1});
+    env_->set_capacity(capacity);
+    ASSERT_NO_FATAL_FAILURE(open());
+    EXPECT_EQ(length(), 1U);
+}
+
 TEST_P(StoreClassesTest, WhatIsWrittenNowIsInTheStreamLikeTheRest) {
     open();
     write(maker_.store({batch("a")}));

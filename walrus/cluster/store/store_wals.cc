@@ -19,6 +19,13 @@ wal::DurabilityClass class_of(Durability durability) {
     return wal::DurabilityClass::kDisk;
 }
 
+bool has_no_wal_file(env::Env& env, const std::string& directory) {
+    const auto names = env.list(env::join_path(directory, "shard-000"));
+    if (!names) return names.error().code == Errc::kNotFound;
+    return std::ranges::none_of(*names,
+                                [](const std::string& name) { return name.ends_with(".log"); });
+}
+
 }  // namespace
 
 std::string StoreWals::directory_of(Durability durability) const {
@@ -50,7 +57,12 @@ Status StoreWals::open() {
         const auto names = of_disk_.env->list(directory_of(each));
         if (!names && names.error().code == Errc::kNotFound) continue;
         if (!names) return names.error();
-        WALRUS_RETURN_IF_ERROR(add(each));
+        Status added = add(each);
+        if (added) continue;
+        // The disk was already too full for the first file of this WAL, so it has no replicas.
+        if (added.error().code != Errc::kNoSpace ||
+            !has_no_wal_file(*of_disk_.env, directory_of(each)))
+            return added;
     }
     return {};
 }
