@@ -140,6 +140,21 @@ TEST_P(TopicAdminTest, DelayedRequestsDoNotTouchANewTopicOfTheSameName) {
     EXPECT_THAT(world_.retentions_ms(), ::testing::ElementsAre(0));
 }
 
+TEST_P(TopicAdminTest, AnIdlePartitionSurvivesItsLeaderAfterAReassignmentToThreeReplicas) {
+    const auto leader = static_cast<BrokerId>(follower_);
+    ASSERT_TRUE(world_.create(controller_, {"t", 1, 1, {}, {{leader}}}));
+    ASSERT_TRUE(world_.produce(follower_, "t", {"a"}).status);
+    world_[controller_].assign(
+        {"t", 0}, {leader, static_cast<BrokerId>(controller_), static_cast<BrokerId>(other_)},
+        [](const Status&) {});
+    ASSERT_TRUE(
+        world_.run_until([&] { return world_.reported(controller_, "walrus.ack.quorum") == "2"; }));
+    world_.run_for(500);
+    ASSERT_EQ(world_.state().find_topic("t")->last().ack_quorum, 2U);
+    world_.kill(follower_);
+    EXPECT_EQ(world_.consume("t").size(), 1U);
+}
+
 INSTANTIATE_TEST_SUITE_P(Versions, TopicAdminTest,
                          ::testing::Values(cluster::kClusterVersion6, cluster::kMaxClusterVersion));
 

@@ -121,6 +121,10 @@ bool is_live_copy(const ClusterData& data, const ReplicaId& replica) {
 }
 
 bool is_thin(const ClusterData& data, const Topic& topic) {
+    // With too low an ack quorum, a failover has to fence more replicas than the config implies.
+    if (topic.last().ack_quorum <
+        std::min<std::size_t>(topic.config.ack_quorum, topic.last().replicas.size()))
+        return true;
     if (is_pinned(topic.config)) {
         std::size_t allowed = topic.config.replication_factor;
         for (const NodeId id : reassignment_of(topic.config).target)
