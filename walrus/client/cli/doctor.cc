@@ -163,7 +163,8 @@ private:
                        {{"address", address.to_string()}});
         add(name, Verdict::kFailure,
             stream.error().message +
-                ": the broker advertises an address that this host cannot reach; check its "
+                ": the broker advertises an address that this host cannot reach; start the broker "
+                "if it is down, or check its "
                 "advertised address");
     }
 
