@@ -13,7 +13,7 @@ namespace {
 using broker::Mutant;
 using enum WorkloadKind;
 
-constexpr std::uint64_t kMaxMutantSeeds = 60;
+constexpr std::uint64_t kMaxMutantSeeds = 600;
 
 struct KnownBug {
     Mutant mutant;
