@@ -16,7 +16,8 @@ FOLDERS = ("compare", "harness", "results", "scenarios", "scripts", "walrus")
 
 def is_test(path: str) -> bool:
     name = path.rpartition("/")[2]
-    return name.startswith("test_") or name.endswith("_test.py")
+    return (name.startswith("test_") or name.endswith("_test.py") or
+            path.startswith("walrus/tests/remedies/"))
 
 
 def commands(paths: list[str]) -> list[list[str]]:
