@@ -85,6 +85,7 @@ set(programs
   ../upgrade/released_version4_test
   ../upgrade/released_version5_test
   ../upgrade/released_version6_test
+  ../upgrade/released_version7_test
   ../upgrade/rolling_upgrade_test
   ../upgrade/torn_topics_test
 )
