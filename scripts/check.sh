@@ -10,7 +10,7 @@
 #     --no-setup  install nothing; what is missing makes its step fail
 # The default steps are layers, tidy, lint, self-tests, format, gate and spec.  The others:
 #     slow        the tests that gate leaves out: the harness on real systems, released data,
-#                 exhaustive searches, benchmarks, and four minutes of simulation
+#                 the manual's remedies, exhaustive searches, benchmarks, and a long simulation
 #     faults      scenarios/suites/quick.toml on real brokers, which have three event loops
 #     upgrade     a rolling upgrade from the previous release and a rollback (needs the git history)
 #     sanitized   the end-to-end tests against a walrusd that is built with ASan and UBSan,
@@ -236,7 +236,7 @@ ctest_into() {
 }
 
 # The steps slow and object-store run these tests, and the step gate runs all others.
-slow_tests='^(compare\.|harness\.|bench\.|Search/|Servers/|e2e\.released_test$)'
+slow_tests='^((compare|harness|bench|remedies)\.|Search/|Servers/|e2e\.(released|full_disks)_test$)'
 minio_tests='^(e2e\.(tiering|restore)_test|compare\.object_store_steps)$'
 
 gate() {
