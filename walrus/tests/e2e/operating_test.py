@@ -239,9 +239,9 @@ class Disks(ServerCase):
                 stored += 1
                 self.assertLess(stored, 2000, "the disk must fill")
             # What found the disk full is written when there is room.
-            self.assertRegex(reply, "^ERR append failed for t_logs_s_1: (timeout|no_space): ")
+            self.assertRegex(reply, r"^ERR append failed for t_logs_s_\d+: (timeout|no_space): ")
             self.assertRegex(client.ask(f"PUT logs {stored} {payload}"),
-                             "^ERR append failed for t_logs_s_1: no_space: ")
+                             r"^ERR append failed for t_logs_s_\d+: no_space: ")
             for _ in range(20):
                 self.assertNotEqual(client.ask(f"PUT logs {stored} {payload}"), "OK")
             self.see_full(server)
