@@ -12,6 +12,8 @@ A class has its servers to itself, a test a topic of its own (`self.topic()`).
 """
 
 import contextlib
+import http.client
+import json
 import os
 import signal
 import sys
@@ -26,6 +28,17 @@ from lib.walrusd_process import Walrusd
 SMALL = ("--ring-size-bytes=4194304", "--log-file-bytes=8388608")
 
 
+def await_voters(controller: Walrusd, count: int) -> None:
+    """Gives the controller time to promote new brokers, which report ready while still learners.
+
+    This is not an assertion: some tests protect the admin API or prevent a promotion on purpose.
+    """
+    with contextlib.suppress(AssertionError, OSError, ValueError, http.client.HTTPException):
+        until(f"{count} voters",
+              lambda: len(json.loads(controller.get("/v1/cluster"))["metadata"]["voters"]) >= count,
+              timeout_s=3)
+
+
 def start_cluster(program: str, nodes: int, *flags: str) -> list[Walrusd]:
     """A lone node without any flag of a cluster, or so many members of one."""
     if nodes == 1:
@@ -36,6 +49,8 @@ def start_cluster(program: str, nodes: int, *flags: str) -> list[Walrusd]:
         entry = "--bootstrap" if number == 1 else f"--join=127.0.0.1:{peers[0]}"
         servers.append(Walrusd(program, f"--node-id={number}", f"--raft-port={port}", entry, *SMALL,
                                *flags))
+    if nodes >= 3:
+        await_voters(servers[0], 3)
     return servers
 
 

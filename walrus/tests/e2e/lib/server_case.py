@@ -11,7 +11,7 @@ import urllib.request
 from pathlib import Path
 from typing import Any
 
-from lib.one_and_three import SMALL
+from lib.one_and_three import SMALL, await_voters
 from lib.ports import free_port
 from lib.text_client import TextClient
 from lib.waiting import PATIENCE_S, until
@@ -49,10 +49,13 @@ class ClusterCase(ServerCase):
 
     def node(self, number: int, *flags: str) -> Walrusd:
         """Starts or restarts a broker.  Node 1 creates the cluster, and the others join it."""
+        is_third = number not in self.nodes and len(self.nodes) == 2 and 1 in self.nodes
         port = self.peer_ports.setdefault(number, free_port())
         entry = "--bootstrap" if number == 1 else f"--join=127.0.0.1:{self.peer_ports[1]}"
         self.nodes[number] = self.start(f"--node-id={number}", f"--raft-port={port}", entry,
                                         *SMALL, *flags)
+        if is_third:
+            await_voters(self.nodes[1], 3)
         return self.nodes[number]
 
     def three(self) -> None:
