@@ -46,8 +46,8 @@ if(WALRUS_BUILD_TESTS)
   walrus_test(walrus_harness_cli_test LABEL system SOURCES cli/cli_test.cc
               DEPS walrus::harness_report nlohmann_json::nlohmann_json)
   add_dependencies(walrus_harness_cli_test walrus-harness)
-  target_compile_definitions(walrus_harness_cli_test PRIVATE
-    WALRUS_HARNESS_PATH="$<TARGET_FILE:walrus-harness>")
+  walrus_build_paths(walrus_harness_cli_test
+    WALRUS_HARNESS_PATH=$<TARGET_FILE:walrus-harness>)
 
   walrus_test(walrus_harness_doctor_test LABEL unit SOURCES cli/doctor_test.cc
               DEPS walrus::harness_cli)
@@ -61,15 +61,15 @@ if(WALRUS_BUILD_TESTS)
               SOURCES cli/failure_test.cc cli/proof_test.cc
               DEPS walrus::harness_report nlohmann_json::nlohmann_json)
   add_dependencies(walrus_harness_failure_test walrus-harness-test)
-  target_compile_definitions(walrus_harness_failure_test PRIVATE
-    WALRUS_TEST_HARNESS_PATH="$<TARGET_FILE:walrus-harness-test>")
+  walrus_build_paths(walrus_harness_failure_test
+    WALRUS_TEST_HARNESS_PATH=$<TARGET_FILE:walrus-harness-test>)
 
   walrus_test(walrus_harness_bundle_test LABEL system
               SOURCES report/bundle_verbs_test.cc report/sample_result.cc
               DEPS walrus::harness_report nlohmann_json::nlohmann_json)
   add_dependencies(walrus_harness_bundle_test walrus-harness)
-  target_compile_definitions(walrus_harness_bundle_test PRIVATE
-    WALRUS_HARNESS_PATH="$<TARGET_FILE:walrus-harness>")
+  walrus_build_paths(walrus_harness_bundle_test
+    WALRUS_HARNESS_PATH=$<TARGET_FILE:walrus-harness>)
 
   walrus_harness_script_test(harness.schema report/schema_test.py ${PROJECT_SOURCE_DIR})
   walrus_harness_script_test(harness.page report/browser_test.py

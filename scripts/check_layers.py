@@ -83,6 +83,7 @@ LIBRARIES = {
     "curl/": ("walrus/http/*",),
     "fuse_lowlevel.h": ("harness/resilience/faultfs/*",),
     "fmt/": ("*",),
+    "build_paths.h": ("*",),
     "gmock/": ("*_test.cc", "walrus/testing/*", "walrus/simulator/*"),
     "gtest/": ("*_test.cc", "*/test_*", "walrus/testing/*", "walrus/simulator/*"),
     "hiredis/": ("compare/command/native/*",),

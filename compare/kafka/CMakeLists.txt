@@ -39,19 +39,18 @@ walrus_room(compare_kafka
   TEST_DEPS    walrus::harness_metrics PkgConfig::rdkafka
 )
 # Where scripts/setup.sh --with-kafka puts the broker, and the server of this build.
-target_compile_definitions(walrus_compare_kafka PRIVATE
-  WALRUS_KAFKA_LIBS="${PROJECT_SOURCE_DIR}/build/kafka/libs")
+set(kafka_libs ${PROJECT_SOURCE_DIR}/build/kafka/libs)
 if(TARGET walrusd)
-  target_compile_definitions(walrus_compare_kafka PRIVATE
-    WALRUS_WALRUSD_PATH="$<TARGET_FILE:walrusd>"
-    WALRUS_REPLICAS_PATH="$<TARGET_FILE:walrus-replicas>")
+  walrus_build_paths(walrus_compare_kafka WALRUS_KAFKA_LIBS=${kafka_libs}
+    WALRUS_WALRUSD_PATH=$<TARGET_FILE:walrusd>
+    WALRUS_REPLICAS_PATH=$<TARGET_FILE:walrus-replicas>)
   add_dependencies(walrus_compare_kafka walrusd)
   if(WALRUS_HARNESS_PROOFS)
     add_dependencies(walrus_compare_kafka walrus-replicas)
   endif()
 else()
-  target_compile_definitions(walrus_compare_kafka PRIVATE
-    WALRUS_WALRUSD_PATH="" WALRUS_REPLICAS_PATH="")
+  walrus_build_paths(walrus_compare_kafka WALRUS_KAFKA_LIBS=${kafka_libs}
+    WALRUS_WALRUSD_PATH= WALRUS_REPLICAS_PATH=)
 endif()
 
 if(WALRUS_BUILD_TESTS AND TARGET walrusd AND TARGET walrus-cli)

@@ -1,5 +1,6 @@
 #include "compare/kafka/kafka_driver.h"
 
+#include <build_paths.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 

@@ -1,4 +1,5 @@
 // The program from outside: real processes, exit codes, bundles.
+#include <build_paths.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

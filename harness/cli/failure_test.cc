@@ -2,6 +2,7 @@
 //
 // Everything is real: the program walrus-harness-test is the harness with a driver that misbehaves
 // on purpose (test_drivers.h), and it starts itself as the child that opens it.
+#include <build_paths.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

@@ -1,5 +1,6 @@
 // Resilience scenarios from the command line to the exit code, with a system that is honest and
 // with ones that lie; and their bundles afterwards.
+#include <build_paths.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

@@ -28,9 +28,9 @@ walrus_room(harness_report COLD
   TEST_DEPS    walrus::testing
 )
 if(WALRUS_BUILD_TESTS)
-  target_compile_definitions(walrus_harness_report_test PRIVATE
-    WALRUS_GOLDEN_DIRECTORY="${CMAKE_CURRENT_SOURCE_DIR}/testdata"
-    WALRUS_REFERENCE_DIRECTORY="${PROJECT_SOURCE_DIR}/results/reference")
+  walrus_build_paths(walrus_harness_report_test
+    WALRUS_GOLDEN_DIRECTORY=${CMAKE_CURRENT_SOURCE_DIR}/testdata
+    WALRUS_REFERENCE_DIRECTORY=${PROJECT_SOURCE_DIR}/results/reference)
   if(WALRUS_SANITIZE)
     # GCC 12 with sanitizers takes the inside of std::regex for uninitialised.
     set_source_files_properties(page_test.cc PROPERTIES COMPILE_OPTIONS -Wno-maybe-uninitialized)

@@ -1,4 +1,5 @@
 // The verbs report, verify and compare (cli/bundle_commands.h) from outside.
+#include <build_paths.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

@@ -16,6 +16,6 @@ walrus_room(harness_scenario COLD
   TEST_DEPS    walrus::testing
 )
 if(WALRUS_BUILD_TESTS)
-  target_compile_definitions(walrus_harness_scenario_test PRIVATE
-    WALRUS_SCENARIO_DIRECTORY="${PROJECT_SOURCE_DIR}/scenarios")
+  walrus_build_paths(walrus_harness_scenario_test
+    WALRUS_SCENARIO_DIRECTORY=${PROJECT_SOURCE_DIR}/scenarios)
 endif()

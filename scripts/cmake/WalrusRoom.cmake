@@ -175,6 +175,25 @@ function(walrus_target target)
                                           $<BUILD_INTERFACE:walrus_sanitize>)
 endfunction()
 
+# walrus_build_paths(target NAME=path...) declares each path as a C string in <build_paths.h>.  A path
+# among the compiler options would keep other clones from finding the target in the compiler cache.
+function(walrus_build_paths target)
+  set(folder ${CMAKE_CURRENT_BINARY_DIR}/${target}_paths)
+  set(header "#pragma once\ninline namespace ${target}_paths {\n")
+  set(source "#include <build_paths.h>\n")
+  foreach(entry IN LISTS ARGN)
+    string(REGEX MATCH "^([A-Z_]+)=(.*)$" _ "${entry}")
+    string(APPEND header "extern const char* const ${CMAKE_MATCH_1};\n")
+    string(APPEND source
+           "const char* const ${target}_paths::${CMAKE_MATCH_1} = R\"(${CMAKE_MATCH_2})\";\n")
+  endforeach()
+  file(CONFIGURE OUTPUT ${folder}/build_paths.h CONTENT "${header}}\n")
+  file(GENERATE OUTPUT ${folder}/build_paths.cc CONTENT "${source}")
+  set_source_files_properties(${folder}/build_paths.cc PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
+  target_sources(${target} PRIVATE ${folder}/build_paths.cc)
+  target_include_directories(${target} PRIVATE ${folder})
+endfunction()
+
 function(walrus_test program)
   cmake_parse_arguments(TEST "" "LABEL" "SOURCES;DEPS" ${ARGN})
   add_executable(${program} ${TEST_SOURCES})

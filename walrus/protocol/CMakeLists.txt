@@ -18,6 +18,6 @@ walrus_room(protocol
 )
 
 if(WALRUS_BUILD_TESTS)
-  target_compile_definitions(walrus_protocol_test PRIVATE
-    WALRUS_KAFKA_VECTORS="${CMAKE_CURRENT_SOURCE_DIR}/testdata/kafka_clients.txt")
+  walrus_build_paths(walrus_protocol_test
+    WALRUS_KAFKA_VECTORS=${CMAKE_CURRENT_SOURCE_DIR}/testdata/kafka_clients.txt)
 endif()

@@ -17,8 +17,8 @@ walrus_room(raft
 )
 
 if(WALRUS_BUILD_TESTS)
-  target_compile_definitions(walrus_raft_test PRIVATE
-    WALRUS_RAFT_TESTDATA="${CMAKE_CURRENT_SOURCE_DIR}/testdata")
+  walrus_build_paths(walrus_raft_test
+    WALRUS_RAFT_TESTDATA=${CMAKE_CURRENT_SOURCE_DIR}/testdata)
 
   # It counts what is allocated, which GCC must see before any other header.
   walrus_test(walrus_raft_memory_test LABEL unit SOURCES memory_test.cc DEPS walrus::raft)

@@ -1,4 +1,5 @@
 // The scripts in testdata/; WALRUS_REWRITE=1 writes what was seen as what is expected.
+#include <build_paths.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>

@@ -56,8 +56,8 @@ if(WALRUS_BUILD_TESTS)
   walrus_test(walrus_wal_kill_test LABEL system SOURCES kill_test.cc
               DEPS walrus::wal walrus::testing)
   add_dependencies(walrus_wal_kill_test walrus_wal_kill_child)
-  target_compile_definitions(walrus_wal_kill_test PRIVATE
-    WALRUS_KILL_CHILD_PATH="$<TARGET_FILE:walrus_wal_kill_child>")
+  walrus_build_paths(walrus_wal_kill_test
+    WALRUS_KILL_CHILD_PATH=$<TARGET_FILE:walrus_wal_kill_child>)
 endif()
 
 if(WALRUS_BUILD_SERVER)

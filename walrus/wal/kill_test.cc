@@ -1,4 +1,5 @@
 // kill -9 at random points: what a real process was told is acknowledged must be there afterwards.
+#include <build_paths.h>
 #include <fcntl.h>
 #include <gtest/gtest.h>
 #include <signal.h>

@@ -1,5 +1,6 @@
 #include "harness/report/exports/exports.h"
 
+#include <build_paths.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

@@ -20,5 +20,5 @@ walrus_room(harness_clock COLD
   TESTS        node_clocks_test.cc
 )
 add_dependencies(walrus_harness_clock walrus-clock)
-target_compile_definitions(walrus_harness_clock PRIVATE
-  WALRUS_CLOCK_LIBRARY_PATH="$<TARGET_FILE:walrus-clock>")
+walrus_build_paths(walrus_harness_clock
+  WALRUS_CLOCK_LIBRARY_PATH=$<TARGET_FILE:walrus-clock>)

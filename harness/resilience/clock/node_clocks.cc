@@ -1,5 +1,6 @@
 #include "harness/resilience/clock/node_clocks.h"
 
+#include <build_paths.h>
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/mman.h>

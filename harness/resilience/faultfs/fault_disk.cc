@@ -1,5 +1,6 @@
 #include "harness/resilience/faultfs/fault_disk.h"
 
+#include <build_paths.h>
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/stat.h>

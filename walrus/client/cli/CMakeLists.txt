@@ -31,6 +31,6 @@ if(WALRUS_BUILD_TESTS)
   walrus_test(walrus_cli_test LABEL system SOURCES cli_test.cc
               DEPS walrus::client nlohmann_json::nlohmann_json PkgConfig::rdkafka)
   add_dependencies(walrus_cli_test walrus-cli)
-  target_compile_definitions(walrus_cli_test PRIVATE
-    WALRUS_CLI_PATH="$<TARGET_FILE:walrus-cli>")
+  walrus_build_paths(walrus_cli_test
+    WALRUS_CLI_PATH=$<TARGET_FILE:walrus-cli>)
 endif()

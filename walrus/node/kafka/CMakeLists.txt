@@ -28,6 +28,6 @@ walrus_room(node_kafka
 )
 
 if(WALRUS_BUILD_TESTS)
-  target_compile_definitions(walrus_node_kafka_test PRIVATE
-    WALRUS_KAFKA_VECTORS="${PROJECT_SOURCE_DIR}/walrus/protocol/testdata/kafka_clients.txt")
+  walrus_build_paths(walrus_node_kafka_test
+    WALRUS_KAFKA_VECTORS=${PROJECT_SOURCE_DIR}/walrus/protocol/testdata/kafka_clients.txt)
 endif()

@@ -1,5 +1,6 @@
 // Every request in every version, in the bytes of Kafka's own client library
 // (protocol/testdata/kafka_clients.txt), is answered with something that its client can read.
+#include <build_paths.h>
 #include <gtest/gtest.h>
 
 #include <fstream>

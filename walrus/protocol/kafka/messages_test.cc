@@ -2,6 +2,7 @@
 // (testdata/kafka_clients.txt says how they were made).
 #include "walrus/protocol/kafka/messages.h"
 
+#include <build_paths.h>
 #include <gtest/gtest.h>
 
 #include <fstream>

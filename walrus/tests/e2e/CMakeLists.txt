@@ -6,7 +6,7 @@ endif()
 pkg_check_modules(rdkafka_cpp REQUIRED IMPORTED_TARGET rdkafka++ rdkafka)
 walrus_test(walrus_rdkafka_test LABEL system SOURCES librdkafka/rdkafka_test.cc
             DEPS walrus::base PkgConfig::rdkafka_cpp)
-target_compile_definitions(walrus_rdkafka_test PRIVATE WALRUSD_PROGRAM="$<TARGET_FILE:walrusd>")
+walrus_build_paths(walrus_rdkafka_test WALRUSD_PROGRAM=$<TARGET_FILE:walrusd>)
 add_dependencies(walrus_rdkafka_test walrusd)
 
 # Debian's own interpreter has Debian's kafka-python.

@@ -17,6 +17,6 @@ if(WALRUS_BUILD_TESTS)
   walrus_test(walrus_wal_tool_test LABEL system SOURCES walrus_wal_tool_test.cc
               DEPS walrus::wal nlohmann_json::nlohmann_json)
   add_dependencies(walrus_wal_tool_test walrus-wal)
-  target_compile_definitions(walrus_wal_tool_test PRIVATE
-    WALRUS_WAL_PATH="$<TARGET_FILE:walrus-wal>")
+  walrus_build_paths(walrus_wal_tool_test
+    WALRUS_WAL_PATH=$<TARGET_FILE:walrus-wal>)
 endif()

@@ -1,4 +1,5 @@
 // The program walrus-wal from outside: real processes, real files, exit codes.
+#include <build_paths.h>
 #include <fcntl.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

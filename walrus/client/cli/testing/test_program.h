@@ -1,6 +1,7 @@
 // Runs walrus-cli the way a script would, and a Kafka of the test's own; for tests from outside.
 #pragma once
 
+#include <build_paths.h>
 #include <fcntl.h>
 #include <librdkafka/rdkafka.h>
 #include <librdkafka/rdkafka_mock.h>

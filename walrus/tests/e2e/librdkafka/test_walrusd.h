@@ -1,6 +1,7 @@
 // A walrusd of a test: a child process on ports of its own, ended for certain.
 #pragma once
 
+#include <build_paths.h>
 #include <fcntl.h>
 #include <gtest/gtest.h>
 #include <netinet/in.h>
