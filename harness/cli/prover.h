@@ -73,6 +73,11 @@ struct ExploreOptions {
     std::uint64_t duration_ns = 0;
     std::uint64_t shrink_ns = 0;
     std::uint64_t max_runs = UINT64_MAX;
+    std::string only = {};        // "crash-points" or "schedules".  Empty means both.
+    std::string replay = {};      // The directory of a finding to check again, instead of a search.
+    std::uint64_t records = 600;  // The length of the recorded run.
+    std::uint64_t max_record_bytes = 20'000;
+    std::uint64_t max_states = UINT64_MAX;
 };
 
 struct ProofEnd {

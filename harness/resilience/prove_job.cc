@@ -71,6 +71,7 @@ Status set_up_disks(const ResilienceScenario& scenario, const std::string& direc
     auto mounted = FaultDisk::mount(directory);
     if (!mounted) return std::move(mounted).error();
     parts.disk = std::move(*mounted);
+    WALRUS_RETURN_IF_ERROR(parts.disk->set_model(scenario.disk_model));
     return has_limits ? parts.disks->throttle_with(*parts.disk) : Status();
 }
 

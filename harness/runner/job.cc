@@ -21,6 +21,7 @@ WALRUS_JSON_KEYS(ProofOrder) {
     io("text", v.text);
     io("path", v.path);
     io("overrides", v.overrides);
+    io("crash_points", v.crash_points);
     io("seed", v.seed);
     io("history", v.history);
     io("logs", v.logs);

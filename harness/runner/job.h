@@ -38,8 +38,9 @@ struct ProofOrder {
     std::string path;
     std::vector<Override> overrides;
     std::uint64_t seed = 0;
-    std::string history;  // Path of the file.
-    std::string logs;     // Directory.
+    std::string history;            // Path of the file.
+    std::string logs;               // Directory.
+    std::string crash_points = {};  // A part of a crash point search, which replaces the run.
 };
 
 // What the parent of a kTurns job writes for each turn, on a line of its own; each has an answer,

@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "harness/driver/disk_model.h"
 #include "harness/driver/driver.h"
 #include "harness/driver/nodes.h"
 #include "harness/scenario/availability_limits.h"
@@ -252,6 +253,7 @@ struct ResilienceScenario {
     std::string fault_title = {};  // The scenario's column in the table of losses.
     std::map<std::string, SystemDetails> system_details = {};  // By the system's name.
     bool has_object_store = false;
+    DiskModel disk_model = DiskModel::kPosix;
 };
 
 Durability durability_of(const ResilienceScenario& scenario, const SystemSpec& system);

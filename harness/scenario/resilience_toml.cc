@@ -311,6 +311,8 @@ ResilienceScenario read_resilience(const toml::table& root, const std::string& p
     scenario.title = table.text("title", scenario.name);
     scenario.seed = table.count("seed", scenario.seed, 0, INT64_MAX);
     scenario.network = enumerator(table, "network", scenario.network, kNetworks, network_name);
+    scenario.disk_model =
+        enumerator(table, "disk_model", scenario.disk_model, kDiskModels, disk_model_name);
     scenario.disk_state_limit_bytes =
         table.bytes("disk_state_limit", scenario.disk_state_limit_bytes);
     scenario.disk_bytes = table.bytes("disk", 0);

@@ -134,6 +134,19 @@ void DirectoryLog::purge(const Change& change) {
     ::unlinkat(trash, name, S_ISDIR(attributes.st_mode) ? AT_REMOVEDIR : 0);
 }
 
+bool DirectoryLog::has_uncommitted_name(const Inode& inode) const {
+    const auto last = committed_ns_.find(parent_of(inode.path));
+    const std::uint64_t since_ns = last == committed_ns_.end() ? 0 : last->second;
+    for (auto at = changes_.rbegin(); at != changes_.rend() && at->at_ns > since_ns; ++at) {
+        if (at->created == inode.id || at->to.path() == inode.path) return true;
+    }
+    return false;
+}
+
+void DirectoryLog::journal_committed(const std::string& directory) {
+    committed_ns_[directory] = clock_.monotonic_ns();
+}
+
 void DirectoryLog::directory_synced(InodeId directory) {
     // A rename is atomic, so a sync of either directory makes all of it durable.
     commit([&](const Change& change) {
@@ -188,14 +201,24 @@ int DirectoryLog::revert(const Change& change) {
 }
 
 void DirectoryLog::cut(const PowerCut& plan, Random& random, PowerCutReport& report) {
+    std::uint64_t journal_ns = 0;
+    for (const auto& [directory, at_ns] : committed_ns_) {
+        if (is_below(directory, plan.below)) journal_ns = std::max(journal_ns, at_ns);
+    }
+    const auto is_in_journal = [&](const Change& change) {
+        return change.is_inside(plan.below) && change.at_ns <= journal_ns;
+    };
+    if (plan.model == DiskModel::kExt4) commit(is_in_journal);
     std::vector<Change> lost;
     for (Change& change : std::exchange(changes_, {})) {
         (change.is_inside(plan.below) ? lost : changes_).push_back(std::move(change));
     }
     // A journal commits changes in order, so a prefix of them may survive.
     const std::uint64_t survivors = plan.torn_bytes == 0 ? 0 : random.below(lost.size() + 1);
-    for (std::size_t i = survivors; i < lost.size(); ++i)
+    for (std::size_t i = survivors; i < lost.size(); ++i) {
         report.changes.push_back(lost[i].describe(plan));
+        report.changes.back().change.is_kept_by_ext4 = is_in_journal(lost[i]);
+    }
     for (std::size_t i = lost.size(); i-- > survivors;) {
         if (const int error = revert(lost[i])) {
             report.problems.push_back(os_error("restore", lost[i].from.path(), error).message);

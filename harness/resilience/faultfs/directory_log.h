@@ -1,7 +1,8 @@
 // Records the changes to directories that are not durable yet, and reverts them at a power cut.
 //
-// A change becomes durable when its directory is synced.  Syncing a file does not make its name
-// durable.  Until then, a removed file or directory waits in a hidden trash directory.
+// A change becomes durable when its directory is synced.  In the disk model ext4, it also becomes
+// durable with the next commit of the journal.  Until then, a removed file or directory waits in a
+// hidden trash directory.
 #pragma once
 
 #include <cstdint>
@@ -37,6 +38,11 @@ public:
     // Subtracts the links in the trash directory from the link count.
     void hide_removed_links(struct stat& attributes) const;
 
+    // Returns true if the inode got a name after the last commit of the journal in its directory.
+    bool has_uncommitted_name(const Inode& inode) const;
+    // Records a sync in `directory` that would commit ext4's journal.  Each node has its own
+    // journal, and only a power cut says which directories belong to a node.
+    void journal_committed(const std::string& directory);
     void directory_synced(InodeId directory);
     void tree_synced(const std::string& below);
     void cut(const PowerCut& plan, Random& random, PowerCutReport& report);
@@ -77,7 +83,8 @@ private:
     Clock& clock_;
     std::map<dev_t, FileDescriptor> trash_;  // A rename cannot cross file systems.
     std::multiset<InodeId> removed_links_;
-    std::vector<Change> changes_;  // Oldest first.
+    std::vector<Change> changes_;                        // Oldest first.
+    std::map<std::string, std::uint64_t> committed_ns_;  // The last commit, by directory.
     std::uint64_t next_trash_name_ = 0;
 };
 

@@ -129,6 +129,10 @@ std::string FaultDisk::inside(const std::string& path) {
     return resolved_[path] = std::move(relative);
 }
 
+Status FaultDisk::set_model(DiskModel model) {
+    return tell(fmt::format("model {}", disk_model_name(model)));
+}
+
 void FaultDisk::set_node_process(std::uint32_t node, pid_t pid) {
     const std::lock_guard lock(mutex_);
     nodes_[node].pid = pid;

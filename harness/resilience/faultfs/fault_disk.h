@@ -13,6 +13,7 @@
 #include <optional>
 #include <string>
 
+#include "harness/driver/disk_model.h"
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/supervised_process.h"
 #include "harness/resilience/history/power_cut.h"
@@ -50,6 +51,8 @@ public:
     FaultDisk(const FaultDisk&) = delete;
     FaultDisk& operator=(const FaultDisk&) = delete;
 
+    // Selects the disk model of later power cuts.  The default is posix.
+    Status set_model(DiskModel model);
     // These two register a node, so that its sync() and syncfs() cover only its own data directory.
     // The calls of an unregistered process cover the whole mount.
     void set_node_process(std::uint32_t node, pid_t pid);

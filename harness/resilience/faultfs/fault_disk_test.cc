@@ -17,6 +17,7 @@
 #include <future>
 #include <set>
 #include <string>
+#include <thread>
 
 #include "harness/driver/scratch_directory.h"
 
@@ -90,6 +91,28 @@ TEST_F(FaultDiskTest, ACutReportsEachChangeUnderItsPresentName) {
     EXPECT_EQ(cut->changes[1].new_path, "new");
     EXPECT_EQ(cut->changes[1].directory, ".");
     EXPECT_TRUE(cut->changes[1].directory_sync.ago_ns);
+}
+
+TEST_F(FaultDiskTest, OnExt4TheSyncOfANewFileCommitsTheEarlierNamesOfItsNodeOnly) {
+    ASSERT_TRUE(disk_->set_model(DiskModel::kExt4));
+    open("earlier", O_RDWR | O_CREAT);
+    ASSERT_EQ(::fsync(open("log", O_RDWR | O_CREAT).get()), 0);
+    open("later", O_RDWR | O_CREAT);
+    ASSERT_EQ(::fsync(open("../other-node", O_RDWR | O_CREAT).get()), 0);
+    lose_power();
+    EXPECT_TRUE(fs::exists(path("earlier")));
+    EXPECT_TRUE(fs::exists(path("log")));
+    EXPECT_FALSE(fs::exists(path("later")));
+}
+
+TEST_F(FaultDiskTest, APosixCutSaysWhichNamesExt4WouldHaveKept) {
+    ASSERT_EQ(::fsync(open("log", O_RDWR | O_CREAT).get()), 0);
+    open("later", O_RDWR | O_CREAT);
+    const auto cut = disk_->cut_power({.directory = data()});
+    ASSERT_TRUE(cut);
+    ASSERT_EQ(cut->changes.size(), 2U);
+    EXPECT_TRUE(cut->changes[0].is_kept_by_ext4);
+    EXPECT_FALSE(cut->changes[1].is_kept_by_ext4);
 }
 
 TEST_F(FaultDiskTest, AnAppendIsTornAtSectorBoundariesAndItsSyncedStartIsNotReported) {
@@ -423,7 +446,10 @@ TEST_F(FaultDiskTest, NothingBecomesDurableOnceSyncsAreStalled) {
     make_durable("a", "old");
     ASSERT_TRUE(disk_->stall_syncs(data()));
     write(open("a", O_RDWR), "new", 0);
+    // A rule without a delay counts the sync, which then stalls before it releases the lock.
+    ASSERT_TRUE(disk_->slow_down(data(), 0));
     auto synced = std::async(std::launch::async, [&] { return ::fsync(open("a", O_RDWR).get()); });
+    while (disk_->facts()->hits == 0) std::this_thread::yield();
     ASSERT_TRUE(disk_->power_off(data()));
     EXPECT_EQ(synced.get(), -1);
     lose_power();

@@ -163,8 +163,15 @@ Result<std::string> FaultFs::obey(const std::string& line) {
     std::istringstream words(line);
     std::string verb;
     words >> verb;
+    if (verb == "model") {
+        const auto model = parse_disk_model(path_from(words));
+        if (!model) return bad_line(line);
+        model_ = *model;
+        return std::string("ok");
+    }
     if (verb == "power-loss") {
         PowerCut plan;
+        plan.model = model_;
         plan.root = directory_;
         InodeId watched;
         words >> plan.seed >> plan.torn_bytes >> watched.first >> watched.second;
@@ -195,6 +202,13 @@ Result<std::string> FaultFs::obey(const std::string& line) {
         rules_.clear(path_from(words));
         return std::string("ok");
     }
+    return add_rule(line);
+}
+
+Result<std::string> FaultFs::add_rule(const std::string& line) {
+    std::istringstream words(line);
+    std::string verb;
+    words >> verb;
     FaultRule rule;
     std::string op = "read";
     std::string error;

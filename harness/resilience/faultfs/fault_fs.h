@@ -26,6 +26,7 @@ public:
     static Result<std::unique_ptr<FaultFs>> mount(const std::string& directory);
 
     // Does what a line says, and returns the answer:
+    //   model NAME                          the disk model of power cuts: ext4 or posix
     //   stall BELOW                         syncs wait, until power-off
     //   power-off BELOW                     syncs fail and have no effect, until power-loss
     //   power-loss SEED TORN_BYTES INODE BELOW
@@ -57,6 +58,7 @@ private:
 
     // These methods require mutex_.
     Result<std::string> obey(const std::string& line);
+    Result<std::string> add_rule(const std::string& line);
     std::string cut_power(const PowerCut& plan, InodeId watched);
     // Makes everything at or below a path durable, and returns the response to "syncfs".
     std::string sync_tree(const std::string& below, bool can_fail);
@@ -67,6 +69,7 @@ private:
     const std::shared_ptr<Inode> root_;
     FaultRules rules_;
     std::mutex mutex_;  // Guards the members below, and every change of the backing directory.
+    DiskModel model_ = DiskModel::kPosix;
     InodeTable inodes_;
     UndoLog undo_;
     DirectoryLog directories_{undo_, kernel_clock()};

@@ -94,7 +94,14 @@ public:
     int remove(const char* name) { return fs_.directories_.remove(entry(name)); }
     int rename(const char* name, fuse_ino_t new_parent, const char* new_name, unsigned flags) {
         const DirectoryEntry to{inode_of(new_parent).shared_from_this(), new_name};
+        const bool replaces = ::faccessat(to.directory_fd(), new_name, F_OK, 0) == 0;
         if (const int error = fs_.directories_.rename(entry(name), to, flags)) return error;
+        // ext4 writes a file's data before a rename that replaces another file (auto_da_alloc).
+        if (replaces && fs_.model_ == DiskModel::kExt4) {
+            const FileDescriptor file(
+                ::openat(to.directory_fd(), new_name, O_PATH | O_NOFOLLOW | O_CLOEXEC));
+            fs_.undo_.synced(file.get());
+        }
         update_path(entry(name));
         update_path(to);
         return 0;
@@ -163,6 +170,7 @@ public:
         const int error = apply_rules(DiskOp::kSync).error;
         if (!await_power()) return EIO;
         if (error != 0) return error;
+        fs_.directories_.journal_committed(inode_.path);
         fs_.directories_.directory_synced(inode_.id);
         fs_.sync_times_.synced(inode_.id, kernel_clock().monotonic_ns());
         return 0;
@@ -218,15 +226,16 @@ public:
         fs_.written_bytes_[parent_of(inode_.path)] += written;
         // The kernel also sets this flag for O_SYNC and RWF_DSYNC, and may send no fsync then.
         if ((info->flags & O_DSYNC) != 0) {
-            if (const int error = attempt_sync(file)) return error;
+            if (const int error = attempt_sync(file, (info->flags & O_SYNC) != O_SYNC))
+                return error;
             fs_.undo_.written_durably(file, static_cast<std::uint64_t>(offset), written);
         }
         return reply(fuse_reply_write, written);
     }
     // Serves fsync(), fdatasync(), msync() and the end of a write with O_DSYNC.
-    int fsync(int, fuse_file_info* info) {
+    int fsync(int only_data, fuse_file_info* info) {
         const int file = descriptor_of(info);
-        if (const int error = attempt_sync(file)) return error;
+        if (const int error = attempt_sync(file, only_data != 0)) return error;
         // Real file systems make a new size durable with any range, and programs rely on that.
         const auto ranges = fs_.undo_.has_only_unsynced_content(file)
                                 ? ranges_being_synced(fuse_req_ctx(request_)->pid, inode_.id.second)
@@ -331,12 +340,19 @@ private:
         return outage.power == kOn;
     }
     // Applies the faults to a sync of a file.  Returns 0 if the sync succeeds.
-    int attempt_sync(int file) {
+    int attempt_sync(int file, bool only_data) {
         const int error = apply_rules(DiskOp::kSync).error;
         if (!await_power()) return EIO;
-        if (error != 0) fs_.undo_.sync_failed(file);
-        if (error == 0) fs_.sync_times_.synced(inode_.id, kernel_clock().monotonic_ns());
-        return error;
+        if (error != 0) {
+            fs_.undo_.sync_failed(file);
+            return error;
+        }
+        fs_.sync_times_.synced(inode_.id, kernel_clock().monotonic_ns());
+        // ext4 commits its journal only if the sync needs a change of the inode.
+        if (fs_.undo_.has_unsynced_size(file) || fs_.directories_.has_uncommitted_name(inode_) ||
+            (!only_data && fs_.undo_.has_only_unsynced_content(file)))
+            fs_.directories_.journal_committed(parent_of(inode_.path));
+        return 0;
     }
 
     fuse_req_t request_;

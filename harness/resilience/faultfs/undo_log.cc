@@ -174,6 +174,11 @@ bool UndoLog::has_only_unsynced_content(int fd) {
     return state != nullptr && !state->blocks.empty() && size_of(fd) == state->durable_size;
 }
 
+bool UndoLog::has_unsynced_size(int fd) {
+    const FileState* const state = known_state(fd);
+    return state != nullptr && size_of(fd) != state->durable_size;
+}
+
 void UndoLog::written_durably(int fd, std::uint64_t offset, std::uint64_t size) {
     FileState* state = known_state(fd);
     if (state == nullptr || size == 0) return;
@@ -248,7 +253,7 @@ void UndoLog::cut_file(InodeId id, FileState& state, const PowerCut& plan, Rando
         const std::vector<std::byte> nothing(sector);
         for (std::uint64_t at = state.durable_size; at < end; at += sector - at % sector) {
             const std::uint64_t size = sector - at % sector;
-            if (survives()) {
+            if (plan.model == DiskModel::kExt4 || survives()) {
                 report.kept += size;
             } else {
                 note(write_back(fd, nothing.data(), size, at));

@@ -17,6 +17,7 @@
 #include <utility>
 #include <vector>
 
+#include "harness/driver/disk_model.h"
 #include "harness/driver/file_descriptor.h"
 #include "harness/resilience/faultfs/inode_table.h"
 #include "harness/resilience/history/power_cut.h"
@@ -35,6 +36,7 @@ struct PowerCut {
     std::uint64_t torn_bytes = 0;  // 0: all of it is gone; else each such sector by chance.
     std::uint64_t seed = 0;
     std::string root = {};  // The absolute path of the mount.
+    DiskModel model = DiskModel::kPosix;
 
     // Returns the present path of a descriptor from the root.  Renaming a directory does not update
     // the paths that are known for the files below it, and `known` serves only for a removed file.
@@ -71,6 +73,8 @@ public:
     void range_synced(int fd, std::uint64_t offset, std::uint64_t size);
     // Returns true if a power cut would change the file's content but not its size.
     bool has_only_unsynced_content(int fd);
+    // Returns true if a power cut would change the file's size.
+    bool has_unsynced_size(int fd);
     // After a write that asked for durability itself (O_DSYNC, RWF_DSYNC): that much is durable.
     void written_durably(int fd, std::uint64_t offset, std::uint64_t size);
     // A sync failed: what it was to make durable is lost, and no later sync brings it back, unless

@@ -115,6 +115,19 @@ std::string unexplained_finding(const PowerCutRecord& cut, std::uint64_t count) 
                               last_sync_text(cut.newest_file_sync));
 }
 
+// Names the first reverted change that ext4 would have kept, if there is one.
+void add_disk_model_finding(LossExplanation& explanation) {
+    for (const PowerCutRecord* cut : explanation.cuts) {
+        const auto kept = std::ranges::find(cut->changes, true, &RevertedChange::is_kept_by_ext4);
+        if (kept == cut->changes.end()) continue;
+        explanation.findings.push_back(fmt::format(
+            "This run used the disk model posix. On ext4, a later sync would have kept {}. To test "
+            "with the rules of ext4, add --set disk_model=ext4.",
+            reverted_text(*kept)));
+        return;
+    }
+}
+
 }  // namespace
 
 std::string last_sync_text(const SyncState& sync) {
@@ -197,6 +210,7 @@ LossExplanation explain_loss(const History& history, const HistoryVerdict& verdi
     for (const PowerCutRecord& cut : history.power_cuts) {
         if (mentioned.contains(&cut)) explanation.cuts.push_back(&cut);
     }
+    add_disk_model_finding(explanation);
     return explanation;
 }
 

@@ -22,8 +22,8 @@ static void from_json(const nlohmann::json& in, SyncState& sync) {
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(ByteRange, begin, end)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(UnsyncedFile, path, size_before, size_after, discarded,
                                    had_failed_sync, was_removed, sync)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(RevertedChange, operation, path, new_path, ago_ns, directory,
-                                   directory_sync)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(RevertedChange, operation, path, new_path, ago_ns,
+                                                directory, directory_sync, is_kept_by_ext4)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(SequenceRange, writer, sequence, count)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(DiscardedRecords, path, records)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(PowerCutRecord, fault, node, at_ns, torn_bytes, surviving_bytes,

@@ -44,6 +44,7 @@ struct RevertedChange {
     std::uint64_t ago_ns = 0;
     std::string directory = {};  // A sync of this directory would have made the change durable.
     SyncState directory_sync = {};
+    bool is_kept_by_ext4 = false;  // Only the disk model posix reverts this change.
 };
 
 // Records [sequence, sequence + count) of a writer.
