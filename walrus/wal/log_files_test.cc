@@ -250,6 +250,36 @@ TEST_F(LogFilesTest, AFileThatCouldNotBeGivenUpLeavesNoGap) {
     }
 }
 
+// Rewrites the first two of five WAL files while one kind of disk operation fails.
+class FailedReplaceTest : public LogFilesTest {
+protected:
+    void expect_no_gap_after_retention(const testing::FaultPredicate& fault) {
+        const auto files = open(5);
+        const Volumes sources = {files->volumes()->at(0), files->volumes()->at(1)};
+        const auto rewritten = files->create_sorted();
+        ASSERT_TRUE(rewritten);
+        env_.fail_when(fault, Errc::kIo);
+        EXPECT_TRUE(files->replace(sources, rewritten->number));
+        env_.clear_faults();
+        // The fault has left both the rewritten file and its sources on the disk.
+        ASSERT_TRUE(env_.exists("dir/" + sorted_file_name({rewritten->number, 0, 1})));
+        ASSERT_TRUE(env_.exists("dir/" + log_file_name(0)));
+
+        while (files->volumes()->front().first < 3) ASSERT_TRUE(files->recycle_first());
+        const auto reopened = try_open();
+        ASSERT_TRUE(reopened) << reopened.error().to_string();
+        EXPECT_EQ(*(*reopened)->volumes(), *files->volumes());
+    }
+};
+
+TEST_F(FailedReplaceTest, AFailedDirectorySyncLeavesNoGap) {
+    expect_no_gap_after_retention(testing::fault_on(SimOperation::Kind::kSyncDir));
+}
+
+TEST_F(FailedReplaceTest, ASourceThatCannotBeRecycledLeavesNoGap) {
+    expect_no_gap_after_retention(testing::fault_on(SimOperation::Kind::kRename, ".log"));
+}
+
 TEST_F(LogFilesTest, AFileIsLiveOnlyWhenItsHeaderIsDurable) {
     const auto files = open(1);
     env_.fail_when(testing::fault_on(SimOperation::Kind::kSync), Errc::kIo);

@@ -373,11 +373,5 @@ TEST(RaftStoreCrash, EveryFullDiskIsReportedAndLosesNothing) {
     sweep_faults(testing::test_seed() + 1, Errc::kNoSpace);
 }
 
-// A sorted file stayed when it was no longer known, and the log had a gap.
-TEST(RaftStoreCrash, SeedsThatFoundBugsAreSilent) {
-    sweep_faults(14'452'407'426'267'934'349U, Errc::kNoSpace);
-    sweep_faults(14'082'274'555'172'684'117U, Errc::kIo);
-}
-
 }  // namespace
 }  // namespace walrus::raft_storage

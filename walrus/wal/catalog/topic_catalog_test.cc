@@ -227,6 +227,29 @@ TEST_F(TopicCatalogTest, NoIdIsUsedAgainIfACrashRemovesTheSnapshotAfterTheCatalo
     EXPECT_EQ(log_.wal().topics().size(), 1'509U);
 }
 
+TEST_F(TopicCatalogTest, ARewrittenCatalogKeepsTheHighestIdOfADeletedTopic) {
+    use_catalog();
+    ASSERT_NO_FATAL_FAILURE(add_topics(0, 2));
+    const std::string filler(7'000, 'x');
+    const auto append = [&] {
+        EXPECT_TRUE(log_.wal().append("small0", as_bytes(filler)) && log_.wal().run_retention());
+    };
+    const auto append_until_rewritten = [&] {
+        for (int i = 0; i < 5'000 && !HasFailure(); ++i)
+            if (count(SimOperation::Kind::kRename, "catalog.tmp", append) > 0) return true;
+        return false;
+    };
+    ASSERT_TRUE(append_until_rewritten());
+    const std::string last = "small1";
+    ASSERT_TRUE(delete_topics(log_.wal(), {&last, 1}));
+    ASSERT_TRUE(append_until_rewritten());  // This rewrite can still contain the deletion itself.
+    ASSERT_TRUE(append_until_rewritten());
+    TopicCatalog catalog(log_.env(), std::string(TestLog::kShard));
+    ASSERT_TRUE(catalog.load(true));
+    ASSERT_FALSE(catalog.contains(2));
+    EXPECT_EQ(catalog.highest_id(), 2U);
+}
+
 TEST_F(TopicCatalogTest, NoFileIsDeletedWhileTheCatalogCannotBeWritten) {
     use_catalog();
     for (const auto kind : {SimOperation::Kind::kWrite, SimOperation::Kind::kSync}) {
