@@ -20,7 +20,7 @@ if(WALRUS_BUILD_TESTS)
 
   walrus_test(walrus_sim_cluster_test LABEL sim SOURCES sim_cluster_test.cc sim_commit_test.cc
               DEPS walrus::simulator ${allocator})
-  walrus_test(walrus_sim_segments_test LABEL sim SOURCES sim_segments_test.cc
+  walrus_test(walrus_sim_segments_test LABEL sim SOURCES sim_segments_test.cc segment_load_test.cc
               DEPS walrus::simulator ${allocator})
 
   # What happened to segments, for spec/TraceSegment.tla: scripts/spec.sh.

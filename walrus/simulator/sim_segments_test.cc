@@ -133,25 +133,6 @@ TEST(SimSegments, TheSeedsProduceEveryFaultAndOperation) {
     EXPECT_GT(totals.sum.refused, 0U);
 }
 
-// Each showed a bug of the protocol once; what a seed means changes with the simulator.
-TEST(SimSegments, SeedsThatFoundBugsAreSilent) {
-    Totals totals;
-    constexpr std::uint64_t kSeeds[] = {1,
-                                        3,
-                                        22,
-                                        142,
-                                        147,
-                                        530,
-                                        944,
-                                        20'286'739,
-                                        20'296'261,
-                                        20'261'272'859,
-                                        34'880'402'208'944,
-                                        174'156'515'341'502,
-                                        10'212'486'884'491'231'125U};
-    for (const std::uint64_t seed : kSeeds) run_seed(seed, totals);
-}
-
 // Runs until the first failure, or for WALRUS_SIM_SEEDS seeds.
 TEST(SimSegments, Soak) {
     if (!test_switch("WALRUS_SIM_SOAK")) GTEST_SKIP() << "for scripts/soak.sh";

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 #include "walrus/cluster/metadata/test_cluster_state.h"
 #include "walrus/cluster/segments/testing/producer_scenario.h"
 #include "walrus/cluster/segments/testing/test_nodes.h"
@@ -473,6 +475,35 @@ TEST(SegmentNode, ASegmentIsNotSealedOnOneDiskWhileTheOthersAreTakenForDead) {
     EXPECT_EQ(nodes.read_all(topic), (Records{"a", "b"}));
 }
 
+TEST(SegmentNode, ARejectedSealRestartsInANewEpoch) {
+    TestNodes nodes(3);
+    const TopicId topic = nodes.create_topic(2);
+    const SegmentKey key{topic, 1};
+    ASSERT_EQ(outcome(nodes, nodes.append(topic, "a")), AppendOutcome::kCommitted);
+    // Broker 3 responds to the fence request but is marked as down, so a seal may not name it.
+    nodes.lose = [](const Message& message) {
+        return message.from == 3 && std::holds_alternative<NodeHeartbeat>(message.body);
+    };
+    Seal rejected;
+    nodes.watch_proposals = [&](const std::vector<CommandBody>& proposals) {
+        for (const CommandBody& proposal : proposals)
+            if (const auto* seal = std::get_if<Seal>(&proposal)) rejected = *seal;
+    };
+    nodes.stop(2);
+    nodes.run(30);
+    nodes.watch_proposals = nullptr;
+    ASSERT_EQ(rejected.holders, (std::vector{copy_on(1), copy_on(3)}));
+    ASSERT_EQ(nodes.state().segment(key)->state, SegmentState::kSealing);
+
+    nodes.stop(3);
+    nodes.start(2);
+    nodes.run(300);
+    ASSERT_EQ(nodes.state().segment(key)->state, SegmentState::kSealed);
+    EXPECT_GT(nodes.state().segment(key)->epoch, rejected.expect_epoch);
+    EXPECT_EQ(outcome(nodes, nodes.append(topic, "b")), AppendOutcome::kCommitted);
+    EXPECT_EQ(nodes.read_all(topic), (Records{"a", "b"}));
+}
+
 TEST(SegmentNode, AnEmptyAnswerIsConfirmedByARoundOrNotAtAll) {
     TestNodes nodes(3);
     const TopicId topic = nodes.create_topic(1);
@@ -554,6 +585,36 @@ TEST(SegmentNode, ARestartedNodeMakesNoCopyByOldMetadata) {
     nodes.apply(UpsertNode{.id = 3, .boot = boot, .disk = before.disk, .expect_boot = before.boot});
     restarted.tick(1);
     EXPECT_NE(restarted.replica(key), nullptr);
+}
+
+// A restarted broker replays metadata from before the repairs that gave it its replicas.
+TEST(SegmentNode, ARestartedBrokerDeletesNoReplicaUntilItsMetadataIsCurrent) {
+    TestNodes nodes(4);
+    const SegmentKey key{nodes.create_topic(1, {.limits = {.max_records = 2}}), 1};
+    nodes.append(key.topic, "a");
+    nodes.append(key.topic, "b");
+    nodes.run(2);
+    const Segment sealed = *nodes.state().segment(key);
+    ASSERT_EQ(sealed.state, SegmentState::kSealed);
+    ASSERT_EQ(sealed.replicas, TestState::all_three());
+    const Node before = *nodes.state().node(4);
+    const BootId boot = before.boot + 1'000;
+    RestoredReplica repaired{.promised = sealed.epoch};
+    repaired.trusted = {sealed.length, sealed.bytes, sealed.chain};
+    SegmentNode restarted({.id = 4, .boot = boot, .disk = before.disk}, nodes.state(),
+                          {{key, repaired}});
+    const auto deletes_replica = [&] {
+        restarted.tick(1);
+        return std::ranges::any_of(restarted.take_output().writes, [&](const DiskWrite& write) {
+            return write.key == key && std::holds_alternative<RemoveCopy>(write.operation);
+        });
+    };
+    restarted.metadata_replaced();
+    EXPECT_FALSE(deletes_replica());
+
+    // The current metadata does not name the replica either.
+    ASSERT_TRUE(nodes.apply(upsert(4, boot, before.boot)).applied());
+    EXPECT_TRUE(deletes_replica());
 }
 
 TEST(SegmentNode, AFailedDiskTakesItsCopyOutAndTheTopicGoesOn) {
