@@ -68,7 +68,8 @@ private:
     rocksdb::WriteOptions options_;
     rocksdb::WriteBatch batch_;
     std::array<char, kKeyBytes> key_{};
-    std::uint64_t count_ = 0;
+    // Each stored key has used a sequence number, so a new producer overwrites no earlier key.
+    std::uint64_t count_ = db_.GetLatestSequenceNumber();
 };
 
 // Older versions of RocksDB return a raw pointer, and newer ones only a std::unique_ptr.

@@ -54,6 +54,17 @@ TEST_P(RocksDriverTest, ReadsBackWhatItWroteInOrderAlsoAfterReopening) {
     EXPECT_EQ(read_all(*system), (std::vector<std::string>{"one", "two", "three"}));
 }
 
+TEST_P(RocksDriverTest, AppendsAfterReopeningKeepTheEarlierRecords) {
+    const std::vector<std::string> records = {"one", "two", "three"};
+    for (const std::string& record : records) {
+        auto system = open();
+        const auto producer = system->producer(0);
+        ASSERT_TRUE(producer);
+        append(**producer, {record});
+    }
+    EXPECT_EQ(read_all(*open()), records);
+}
+
 // Where the new records end, a recycled log goes on with old ones, cut off somewhere.
 TEST_P(RocksDriverTest, ReadsBackManyRecordsOfAnyLength) {
     std::vector<std::string> records;

@@ -105,7 +105,7 @@ rocksdb::Options make_options(const ProfileSettings& settings, bool is_new) {
     options.create_if_missing = true;
     if (settings.profile == Profile::kTuned) tune_tables(options);
     if (settings.profile != Profile::kDefault) tune_log(settings, options);
-    if (!is_new) {
+    if (!is_new && settings.profile != Profile::kDefault) {
         // In the mode that recycling needs to write, recovery never comes past the old records at
         // the end of a recycled log (7.8).
         options.recycle_log_file_num = 0;
