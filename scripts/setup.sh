@@ -271,19 +271,23 @@ fetch_promtool() {
     )
 }
 
-# Puts nats-server and redis-server into build/tools.  Installing their packages would start both as
-# services.  redis-server is another name for a program of redis-tools.
+# Puts nats-server, beanstalkd and redis-server into build/tools.  Installing their packages would
+# start them as services.  redis-server is another name for a program of redis-tools.
 fetch_other_servers() {
     mkdir -p build/tools && ln -sf /usr/bin/redis-check-rdb build/tools/redis-server || return
-    [[ -x build/tools/nats-server ]] && return
-    echo "setup.sh: fetching nats-server"
-    apt update || return
-    (
-        cd build/tools && apt-get -qq download nats-server &&
-            dpkg-deb --fsys-tarfile nats-server_*.deb |
-            tar -x --strip-components=3 ./usr/sbin/nats-server &&
-            rm nats-server_*.deb
-    )
+    local program name
+    for program in sbin/nats-server bin/beanstalkd; do
+        name=${program#*/}
+        [[ -x build/tools/$name ]] && continue
+        echo "setup.sh: fetching $name"
+        apt update || return
+        (
+            cd build/tools && apt-get -qq download "$name" &&
+                dpkg-deb --fsys-tarfile "$name"_*.deb |
+                tar -x --strip-components=3 "./usr/$program" &&
+                rm "$name"_*.deb
+        ) || return
+    done
 }
 
 # Builds a current nats-server into build/tools.  Debian 12 has NATS 2.9, which cannot sync before
@@ -314,7 +318,7 @@ if $with_nats && ! build_current_nats; then
 released nats-server into build/tools."
 fi
 if $with_checks && ! fetch_other_servers; then
-    echo "setup.sh: WARNING: nats-server is missing, so the tests of its driver are skipped.
+    echo "setup.sh: WARNING: nats-server or beanstalkd is missing, so its tests are skipped.
 Everything else is complete." >&2
 fi
 if $with_checks && ! fetch_promtool; then

@@ -1,7 +1,7 @@
 walrus_room(compare_command
   HEADERS command_driver.h
   SOURCES client_process.cc command_driver.cc command_options.cc command_system.cc launch_plan.cc
-          program_client.cc native/native_clients.cc
+          program_client.cc native/native_clients.cc library_link.cc queue_log.cc
   DEPS         walrus::base walrus::harness_driver walrus::harness_launch
   PRIVATE_DEPS fmt::fmt nlohmann_json::nlohmann_json walrus::harness_metrics walrus::protocol
   TESTS        client_timings_test.cc launch_plan_test.cc
@@ -25,6 +25,10 @@ endif()
 if(WALRUS_BUILD_TESTS AND WALRUS_HARNESS_PROOFS)
   foreach(group IN ITEMS BrokenDrivers ShippedDrivers UsersCluster)
     walrus_harness_script_test(compare.command.${group} command_driver_test.py ${PROJECT_SOURCE_DIR}
+                               ${group})
+  endforeach()
+  foreach(group IN ITEMS Libraries Queues Starters)
+    walrus_harness_script_test(compare.command.${group} library_test.py ${PROJECT_SOURCE_DIR}
                                ${group})
   endforeach()
   walrus_harness_script_test(compare.command.VerdictTable verdict_table_test.py)

@@ -41,8 +41,6 @@ Result<json> outcome_of(json reply) {
 
 Result<std::unique_ptr<ClientProcess>> ClientProcess::start(ClientLaunch launch) {
     std::unique_ptr<ClientProcess> client(new ClientProcess(std::move(launch)));
-    client->wake_ = harness::FileDescriptor(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
-    if (!client->wake_.valid()) return harness::os_error("create", "an eventfd", errno);
     std::promise<Status> promise;
     std::future<Status> started = promise.get_future();
     client->thread_ = std::thread(&ClientProcess::run, client.get(), std::move(promise));
@@ -54,6 +52,19 @@ Result<std::unique_ptr<ClientProcess>> ClientProcess::start(ClientLaunch launch)
     return client->fail("replied to a ping with an error: " + reply.error().message);
 }
 
+Result<std::unique_ptr<ClientProcess>> ClientProcess::connect_to_node(
+    ClientLaunch launch, harness::StandardStreams& streams) {
+    std::unique_ptr<ClientProcess> client(new ClientProcess(std::move(launch)));
+    auto opened = client->open_streams();
+    if (!opened) return std::move(opened).error();
+    streams = std::move(*opened);
+    client->thread_ = std::thread([self = client.get()] {
+        self->serve();
+        self->abandon_requests("the library's process ended before it replied");
+    });
+    return client;
+}
+
 ClientProcess::~ClientProcess() {
     close();
     if (thread_.joinable()) thread_.join();
@@ -61,7 +72,8 @@ ClientProcess::~ClientProcess() {
 
 Status ClientProcess::send(json request, ReplyHandler handler) {
     const std::lock_guard lock(mutex_);
-    if (is_closed_) return Error{Errc::kPoisoned, "the client program is not running"};
+    if (is_closed_ || is_input_closed_)
+        return Error{Errc::kPoisoned, "the client program is not running"};
     if (requests_.empty()) progress_ns_ = monotonic_ns();
     request["id"] = next_id_;
     requests_[next_id_++] = {request["op"].get<std::string>(), std::move(handler)};
@@ -104,12 +116,19 @@ Error ClientProcess::fail(const std::string& what) {
         harness::output_excerpt(harness::read_whole_file(launch_.log).value_or(""));
     const std::lock_guard lock(mutex_);
     if (!failure_) return failure_.error();
-    failure_ = Error{Errc::kClosed, fmt::format("the client program {}{}{}", what,
-                                                log.empty() ? "" : "; its standard error: ", log)};
+    failure_ = Error{Errc::kClosed,
+                     fmt::format("the {} {}{}{}", is_node() ? "library adapter" : "client program",
+                                 what, log.empty() ? "" : "; its standard error: ", log)};
     launch_.on_failure(failure_.error());
     is_closed_ = true;
     wake();
     return failure_.error();
+}
+
+void ClientProcess::close_input() {
+    const std::lock_guard lock(mutex_);
+    is_input_closed_ = true;
+    wake();
 }
 
 std::uint64_t ClientProcess::busy_ns() const {
@@ -117,35 +136,49 @@ std::uint64_t ClientProcess::busy_ns() const {
     return busy_ns_;
 }
 
-void ClientProcess::run(std::promise<Status> started) {
+Result<harness::StandardStreams> ClientProcess::open_streams() {
+    wake_ = harness::FileDescriptor(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
+    if (!wake_.valid()) return harness::os_error("create", "an eventfd", errno);
+    auto log = harness::open_file(launch_.log, O_WRONLY | O_CREAT | O_APPEND);
+    if (!log) return std::move(log).error();
+    log_ = std::move(*log);
+    auto out = harness::make_pipe();
+    if (!out) return std::move(out).error();
+    output_ = std::move(out->read_end);
     // Standard input is a socket, because writing to it then raises no SIGPIPE.
     std::array<int, 2> in = {-1, -1};
-    std::array<int, 2> out = {-1, -1};
-    const bool has_channels =
-        ::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, in.data()) == 0 &&
-        ::pipe2(out.data(), O_CLOEXEC) == 0;
+    if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, in.data()) != 0)
+        return harness::os_error("create", "a socket pair", errno);
     input_ = harness::FileDescriptor(in[0]);
-    harness::FileDescriptor its_input(in[1]);
-    const harness::FileDescriptor output(out[0]);
-    harness::FileDescriptor its_output(out[1]);
-    if (!has_channels) return started.set_value(harness::os_error("create", "a pipe", errno));
-    const auto log = harness::open_file(launch_.log, O_WRONLY | O_CREAT | O_APPEND);
-    if (!log) return started.set_value(log.error());
+    return harness::StandardStreams{.input = harness::FileDescriptor(in[1]),
+                                    .output = std::move(out->write_end)};
+}
+
+void ClientProcess::run(std::promise<Status> started) {
+    auto streams = open_streams();
+    if (!streams) return started.set_value(streams.error());
     const auto process = harness::SupervisedProcess::start({.arguments = launch_.arguments,
-                                                            .input = its_input.get(),
-                                                            .output = its_output.get(),
-                                                            .error = log->get()});
+                                                            .input = streams->input.get(),
+                                                            .output = streams->output.get(),
+                                                            .error = log_.get()});
     if (!process) return started.set_value(process.error());
-    its_input.reset();
-    its_output.reset();
+    *streams = {};
     pid_ = (*process)->pid();
     started.set_value({});
-    serve(**process, output.get());
+    if (!serve()) {
+        const auto ended = (*process)->wait(kExitWaitMs);
+        fail(fmt::format("{}, but it must keep running and report errors in its replies",
+                         ended ? ended->text() : "closed its standard output"));
+    }
     // The process must be gone before an outcome is called unknown, so that it sends nothing later.
     (*process)->kill();
+    abandon_requests("the client program was stopped before it replied");
+}
+
+void ClientProcess::abandon_requests(const std::string& reason) {
     std::unique_lock lock(mutex_);
-    const Error error{Errc::kIo, failure_ ? "the client program was stopped before it replied"
-                                          : failure_.error().message};
+    is_closed_ = true;
+    const Error error{Errc::kIo, failure_ ? reason : failure_.error().message};
     const auto abandoned = std::exchange(requests_, {});
     lock.unlock();
     for (const auto& [id, request] : abandoned) request.handler(error);
@@ -154,31 +187,27 @@ void ClientProcess::run(std::promise<Status> started) {
     idle_.notify_all();
 }
 
-void ClientProcess::serve(harness::SupervisedProcess& process, int output) {
+bool ClientProcess::serve() {
     for (;;) {
         std::unique_lock lock(mutex_);
-        if (is_closed_) return;
+        if (is_closed_) return true;
         flush();
-        std::array<pollfd, 3> wanted = {{{output, POLLIN, 0},
+        if (is_input_closed_ && unsent_.empty()) ::shutdown(input_.get(), SHUT_WR);
+        std::array<pollfd, 3> wanted = {{{output_.get(), POLLIN, 0},
                                          {wake_.get(), POLLIN, 0},
                                          {unsent_.empty() ? -1 : input_.get(), POLLOUT, 0}}};
         lock.unlock();
         ::poll(wanted.data(), wanted.size(), kProgressCheckMs);
         eventfd_t ignored = 0;
         if (wanted[1].revents != 0) ::eventfd_read(wake_.get(), &ignored);
-        if (wanted[0].revents != 0 && !receive(output)) {
-            const auto ended = process.wait(kExitWaitMs);
-            fail(fmt::format("{}, but it must keep running and report errors in its replies",
-                             ended ? ended->text() : "closed its standard output"));
-            return;
-        }
-        check_progress();
+        if (wanted[0].revents != 0 && !receive()) return false;
+        if (!is_node()) check_progress();
     }
 }
 
-bool ClientProcess::receive(int output) {
+bool ClientProcess::receive() {
     std::array<char, 65536> buffer;
-    const ssize_t size = ::read(output, buffer.data(), buffer.size());
+    const ssize_t size = ::read(output_.get(), buffer.data(), buffer.size());
     if (size <= 0) return size < 0 && errno == EINTR;
     std::string_view rest(buffer.data(), static_cast<std::size_t>(size));
     for (std::size_t end = 0; (end = rest.find('\n')) != std::string_view::npos;) {
@@ -197,6 +226,11 @@ bool ClientProcess::receive(int output) {
 void ClientProcess::handle_line(std::string_view line) {
     if (line.find_first_not_of(" \t\r") == std::string_view::npos) return;
     json reply = json::parse(line, nullptr, false);
+    if (is_node() && !reply.contains("id") && !reply.contains("ok")) {
+        // Many libraries print their log to standard output.  A lost line changes no verdict.
+        static_cast<void>(harness::write_all(log_.get(), fmt::format("{}\n", line)).has_value());
+        return;
+    }
     if (!reply.is_object() || !reply["id"].is_number_unsigned() || !reply["ok"].is_boolean()) {
         fail(
             fmt::format("printed `{}`, but each line of its standard output must be a JSON object "

@@ -26,7 +26,9 @@ std::vector<std::string> split_list(std::string text) {
 // Reads `start`, and the commands that replace it for single nodes.
 Status read_start_commands(harness::SettingsReader& reader, CommandOptions& options) {
     const std::uint64_t nodes = reader.number("nodes", 1);
-    const std::string common = reader.text("start", "");
+    const std::string library = reader.text("library", "");
+    options.is_library = !library.empty();
+    const std::string common = reader.text("start", library);
     harness::Settings own = reader.with_prefix("start_of.");
     if (nodes < 1 || nodes > kMaxCommandNodes) {
         return bad_setting("nodes", fmt::format("must be from 1 to {}", kMaxCommandNodes));
@@ -35,7 +37,9 @@ Status read_start_commands(harness::SettingsReader& reader, CommandOptions& opti
         const auto entry = own.extract(fmt::format("n{}", id));
         options.start_commands.push_back(entry ? entry.mapped() : common);
         if (options.start_commands.back().empty() && options.addresses.empty()) {
-            return bad_setting("start", "is required; it is the command that runs one node");
+            return bad_setting("start",
+                               "is required; it is the command that runs one node. For an embedded "
+                               "store, set library instead");
         }
     }
     if (own.empty()) return {};
@@ -55,8 +59,24 @@ Status read_durabilities(harness::SettingsReader& reader, CommandOptions& option
                        "example durability.process = \"\"");
 }
 
+// Rejects the settings that would have no effect on a library.
+Status check_library_settings(const harness::Settings& settings, const CommandOptions& options) {
+    for (const char* name : {"start", "start_of.n1", "client", "native_client", "address", "pid",
+                             "ready.port", "ready.log", "ready.command"}) {
+        if (!settings.contains(name)) continue;
+        return bad_setting(name,
+                           "does not apply to a library, whose adapter is both the node and the "
+                           "client; remove it");
+    }
+    if (options.node_count() > 1) return bad_setting("nodes", "must be 1 for a library");
+    if (!options.has_transactions) return {};
+    return bad_setting("transactions", "is not supported for a library; remove it");
+}
+
 Status check_options(const CommandOptions& options) {
-    if (options.client_command.empty() && options.native_client.empty()) {
+    if (options.is_queue && !options.native_client.empty())
+        return bad_setting("queue", "requires the setting client or library, not native_client");
+    if (!options.is_library && options.client_command.empty() && options.native_client.empty()) {
         return bad_setting(
             "client",
             "is required; it is the command that runs the client program. For a broker that speaks "
@@ -114,6 +134,7 @@ Result<CommandOptions> parse_command_options(const harness::Settings& settings) 
     options.native_client = reader.text("native_client", "");
     options.client_timeout_ms = milliseconds("client_timeout", 30'000);
     options.has_transactions = reader.flag("transactions", false);
+    options.is_queue = reader.flag("queue", false);
     if (options.uses_kafka_client()) {
         options.kafka_settings = reader.remaining();
         for (const char* shared : {"address", "nodes", "pid", "start_timeout"}) {
@@ -123,6 +144,7 @@ Result<CommandOptions> parse_command_options(const harness::Settings& settings) 
     WALRUS_RETURN_IF_ERROR(reader.finish());
     WALRUS_RETURN_IF_ERROR(start);
     WALRUS_RETURN_IF_ERROR(durabilities);
+    if (options.is_library) WALRUS_RETURN_IF_ERROR(check_library_settings(settings, options));
     WALRUS_RETURN_IF_ERROR(check_options(options));
     return options;
 }

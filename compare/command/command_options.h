@@ -39,6 +39,8 @@ struct CommandOptions {
     harness::Settings kafka_settings;  // The settings for the native client "kafka".
     std::uint64_t client_timeout_ms = 0;
     bool has_transactions = false;
+    bool is_library = false;  // The only start command runs an adapter, which is the client too.
+    bool is_queue = false;    // The program offers "receive" and "ack" instead of "read".
 
     bool uses_kafka_client() const { return native_client == "kafka"; }
     std::uint32_t node_count() const {

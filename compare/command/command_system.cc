@@ -51,6 +51,7 @@ public:
             });
         });
     }
+    bool leave_backlog() override { return source_->leave_backlog(); }
 
 private:
     const std::unique_ptr<TopicSource> source_;
@@ -60,12 +61,13 @@ private:
 
 class CommandSystem final : public harness::System, private harness::Nodes {
 public:
-    // `group` is null if the nodes are already running.
+    // `group` is null if the nodes are already running.  `library` is null for a server.
     CommandSystem(CommandOptions options, harness::OpenRequest request, LaunchPlan plan,
-                  std::unique_ptr<harness::NodeGroup> group)
+                  std::unique_ptr<LibraryLink> library, std::unique_ptr<harness::NodeGroup> group)
         : options_(std::move(options)),
           request_(std::move(request)),
           plan_(std::move(plan)),
+          library_(std::move(library)),
           group_(std::move(group)) {}
 
     Status open() {
@@ -74,7 +76,7 @@ public:
         if (!topics) return std::move(topics).error();
         topics_ = std::move(*topics);
         client_ = options_.native_client.empty()
-                      ? make_program_client(plan_, options_, request_)
+                      ? make_program_client(plan_, options_, request_, library_.get())
                       : make_native_client(options_.native_client,
                                            {plan_.addresses, options_.client_timeout_ms});
         return {};
@@ -82,7 +84,8 @@ public:
 
     harness::Settings effective_config() override {
         const std::string& durability = options_.durabilities.at(request_.durability);
-        const std::string client = options_.native_client.empty()
+        const std::string client = options_.is_library ? "a library adapter"
+                                   : options_.native_client.empty()
                                        ? "a client program"
                                        : native_client_library(options_.native_client);
         harness::Settings config = {
@@ -91,8 +94,9 @@ public:
             {harness::kInShort,
              fmt::format("{} node(s), {}, through {}", count(),
                          durability.empty() ? "default durability settings" : durability, client)}};
+        if (options_.is_queue) config["destructive_reads"] = "true";
         if (options_.addresses.empty() || !options_.pids.empty()) {
-            config["start"] = options_.start_commands.front();
+            config[options_.is_library ? "library" : "start"] = options_.start_commands.front();
         } else {
             config[harness::kExternalCluster] = fmt::format("{}", fmt::join(plan_.addresses, ","));
         }
@@ -113,7 +117,7 @@ public:
         WALRUS_RETURN_IF_ERROR(harness::record_topics(request_.directory, topics_));
         for (const std::string& topic : topics_) {
             // A cluster may still be electing its first leader.
-            const Status created = retry_for(options_.start_timeout_ms, [&]() -> Status {
+            const Status created = retry_for(retry_ms(options_.start_timeout_ms), [&]() -> Status {
                 if (group_ != nullptr) WALRUS_RETURN_IF_ERROR(group_->check_alive());
                 return client_->create_topic(topic);
             });
@@ -148,11 +152,13 @@ public:
     Result<std::unique_ptr<harness::Reader>> reader(std::uint32_t topic) override {
         return open_reader(topic, std::nullopt);
     }
+    Status forget_consumed_records() override { return client_->forget_consumed_records(); }
 
     std::vector<pid_t> processes() override {
         return group_ == nullptr ? options_.pids : group_->processes();
     }
     harness::Settings attachment() override {
+        if (options_.is_library) return {};
         return {{"address", fmt::format("{}", fmt::join(plan_.addresses, ","))},
                 {"pid", fmt::format("{}", fmt::join(processes(), ","))}};
     }
@@ -164,6 +170,11 @@ public:
     }
 
 private:
+    // Returns the time for retries.  A library has no connection or election to wait for.
+    std::uint64_t retry_ms(std::uint64_t timeout_ms) const {
+        return options_.is_library ? 0 : timeout_ms;
+    }
+
     std::uint32_t count() const override { return options_.node_count(); }
     harness::NodeFacts facts(std::uint32_t node) const override { return group_->facts(node); }
     Status start(std::uint32_t node) override { return group_->restart(node); }
@@ -178,6 +189,7 @@ private:
         return open_reader(topic, node);
     }
     bool has_node_readers() const override {
+        if (options_.is_queue) return false;
         return plan_.node_clients.empty() || plan_.node_clients.front() != plan_.client;
     }
 
@@ -214,14 +226,15 @@ private:
         }
         auto source = client_->source(topics_[topic], node);
         if (!source) return std::move(source).error();
-        return std::unique_ptr<harness::Reader>(
-            std::make_unique<RetryingReader>(std::move(*source), options_.client_timeout_ms));
+        return std::unique_ptr<harness::Reader>(std::make_unique<RetryingReader>(
+            std::move(*source), retry_ms(options_.client_timeout_ms)));
     }
 
     const CommandOptions options_;
     const harness::OpenRequest request_;
     SystemRandom random_;
     const LaunchPlan plan_;
+    const std::unique_ptr<LibraryLink> library_;
     const std::unique_ptr<harness::NodeGroup> group_;
     std::unique_ptr<SystemClient> client_;
     std::vector<std::string> topics_;
@@ -276,10 +289,13 @@ Result<std::unique_ptr<harness::System>> open_command_system(CommandOptions opti
     for (harness::NodePlace& place : request.places) {
         if (!place.data.empty()) place.data = std::filesystem::absolute(place.data, error);
     }
+    auto library =
+        options.is_library ? std::make_unique<LibraryLink>(options.client_timeout_ms) : nullptr;
     auto group = std::make_unique<harness::NodeGroup>();
     auto plan = make_launch_plan(options, request, [&] { return group->ports().next(); });
     if (!plan) return std::move(plan).error();
     WALRUS_RETURN_IF_ERROR(locate_programs(*plan, path));
+    if (library != nullptr) plan->nodes.front().streams = library->node_streams();
     WALRUS_RETURN_IF_ERROR(start_nodes(*plan, options.start_timeout_ms, *group));
     if (plan->nodes.empty()) group.reset();
     if (options.uses_kafka_client()) {
@@ -289,8 +305,9 @@ Result<std::unique_ptr<harness::System>> open_command_system(CommandOptions opti
                            {{"durability", options.durabilities.at(request.durability)},
                             {"start", options.start_commands.front()}});
     }
-    auto system = std::make_unique<CommandSystem>(std::move(options), std::move(request),
-                                                  std::move(*plan), std::move(group));
+    auto system =
+        std::make_unique<CommandSystem>(std::move(options), std::move(request), std::move(*plan),
+                                        std::move(library), std::move(group));
     WALRUS_RETURN_IF_ERROR(system->open());
     return std::unique_ptr<harness::System>(std::move(system));
 }

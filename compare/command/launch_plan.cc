@@ -55,7 +55,7 @@ public:
     Result<LaunchPlan> run() {
         plan_.addresses = options_.addresses;
         if (options_.addresses.empty()) WALRUS_RETURN_IF_ERROR(plan_nodes());
-        if (!options_.native_client.empty()) return std::move(plan_);
+        if (options_.is_library || !options_.native_client.empty()) return std::move(plan_);
         WALRUS_RETURN_IF_ERROR(
             assign("client", command(options_.client_command, {}), plan_.client));
         for (const std::string& address : plan_.addresses) {
@@ -81,9 +81,13 @@ private:
                                    .crash_patterns = options_.crash_patterns,
                                    .stop_signal = options_.stop_signal,
                                    .ready_log = options_.ready_log});
-            const auto advertised = port(i, "client", true);
-            if (!advertised) return advertised.error();
-            plan_.addresses.push_back(harness::address_text(place.host, *advertised));
+            if (options_.is_library) {
+                plan_.addresses.emplace_back("standard input");
+            } else {
+                const auto advertised = port(i, "client", true);
+                if (!advertised) return advertised.error();
+                plan_.addresses.push_back(harness::address_text(place.host, *advertised));
+            }
             plan_.nodes.back().address = plan_.addresses.back();
         }
         for (std::uint32_t i = 0; i < options_.node_count(); ++i) {
@@ -103,8 +107,9 @@ private:
     Status plan_node(std::uint32_t index) {
         NodeLaunch& node = plan_.nodes[index];
         const Scope scope{.node = index};
-        WALRUS_RETURN_IF_ERROR(
-            assign("start", command(options_.start_commands[index], scope), node.arguments));
+        WALRUS_RETURN_IF_ERROR(assign(options_.is_library ? "library" : "start",
+                                      command(options_.start_commands[index], scope),
+                                      node.arguments));
         for (const auto& [name, content] : options_.config_files) {
             WALRUS_RETURN_IF_ERROR(
                 assign("config." + name, text(content, scope), node.config_files[name]));
@@ -114,6 +119,7 @@ private:
                                           text(fmt::format("{}={}", name, value), scope),
                                           node.environment.emplace_back()));
         }
+        if (options_.is_library) return {};
         WALRUS_RETURN_IF_ERROR(
             assign("ready.port", port(index, options_.ready_port, false), node.ready_port));
         if (options_.ready_command.empty()) return {};

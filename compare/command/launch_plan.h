@@ -16,7 +16,7 @@ using harness::NodeLaunch;
 struct LaunchPlan {
     std::vector<NodeLaunch> nodes;       // Empty if the nodes are already running.
     std::vector<std::string> addresses;  // The address at which clients reach each node.
-    // These two are empty if a native client is used.
+    // These two are empty for a native client and for a library.
     std::vector<std::string> client;                     // A client that knows all nodes.
     std::vector<std::vector<std::string>> node_clients;  // Clients that know only one node.
 };

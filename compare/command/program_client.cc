@@ -10,6 +10,7 @@
 #include "compare/command/batch_completion.h"
 #include "compare/command/client_process.h"
 #include "compare/command/client_timings.h"
+#include "compare/command/queue_log.h"
 #include "harness/driver/process_tree.h"
 #include "harness/metrics/paced_clock.h"
 #include "harness/metrics/process_cost.h"
@@ -46,13 +47,16 @@ struct ClientState {
 
 class ProgramProducer final : public harness::Producer {
 public:
-    ProgramProducer(std::unique_ptr<ClientProcess> process, std::vector<std::string> topics,
-                    ClientState& state)
+    // `queues` has one entry for each topic of a queue, and is empty for a log.
+    ProgramProducer(std::unique_ptr<RequestChannel> process, std::vector<std::string> topics,
+                    std::vector<QueueLog*> queues, ClientState& state)
         : topics_(std::move(topics)),
+          queues_(std::move(queues)),
           state_(state),
+          timed_(dynamic_cast<const ClientProcess*>(process.get())),
           process_(*process),
           owned_(std::move(process)) {
-        sampled_ = usage();
+        if (timed_ != nullptr) sampled_ = usage();
     }
 
     Status append(std::uint32_t topic, std::span<const Bytes> records) override {
@@ -61,7 +65,7 @@ public:
 
     Status append_async(std::uint32_t topic, std::span<const Bytes> records,
                         harness::Completion& completion) override {
-        ping_if_due();
+        if (timed_ != nullptr) ping_if_due();
         const auto batch = std::make_shared<BatchCompletion>(completion, records.size());
         const std::uint64_t sent_ns = clock_.monotonic_ns();
         for (const Bytes& record : records) {
@@ -70,8 +74,8 @@ public:
             Status sent = process_.send({{"op", "append"},
                                          {"topic", topics_[topic]},
                                          {"value", protocol::base64_encode(value)}},
-                                        [this, batch, sent_ns](const Result<json>& reply) {
-                                            finish(*batch, sent_ns, reply);
+                                        [this, batch, topic, sent_ns](const Result<json>& reply) {
+                                            finish(*batch, topic, sent_ns, reply);
                                         });
             if (!sent && &record == records.data()) return sent;
             if (!sent) batch->record_done(sent, std::nullopt);
@@ -91,7 +95,8 @@ private:
     }
 
     // Handles the reply to one record.
-    void finish(BatchCompletion& batch, std::uint64_t sent_ns, const Result<json>& reply) {
+    void finish(BatchCompletion& batch, std::uint32_t topic, std::uint64_t sent_ns,
+                const Result<json>& reply) {
         if (!reply) return batch.record_done(reply.error(), std::nullopt);
         const json& offset = member(*reply, "offset");
         if (!offset.is_null() && !offset.is_number_unsigned()) {
@@ -105,6 +110,11 @@ private:
             const std::lock_guard lock(state_.mutex);
             ++state_.timings.appends;
             state_.timings.append_ns += clock_.monotonic_ns() - sent_ns;
+        }
+        if (!queues_.empty()) {
+            // A queued record gets its offset when it is received.
+            queues_[topic]->note_append();
+            return batch.record_done({}, std::nullopt);
         }
         batch.record_done(
             {}, offset.is_null() ? std::nullopt : std::optional(offset.get<std::uint64_t>()));
@@ -134,32 +144,36 @@ private:
 
     // Returns the running totals of the process.  `elapsed_ns` is the current time.
     ClientTimings usage() const {
-        const auto cost = harness::observe_process_cost(harness::process_tree(process_.pid()));
+        const auto cost = harness::observe_process_cost(harness::process_tree(timed_->pid()));
         return {.elapsed_ns = clock_.monotonic_ns(),
-                .busy_ns = process_.busy_ns(),
+                .busy_ns = timed_->busy_ns(),
                 .cpu_ns = cost ? cost->cpu_ns : sampled_.cpu_ns};
     }
 
     const std::vector<std::string> topics_;
+    const std::vector<QueueLog*> queues_;
     ClientState& state_;
     harness::PacedClock& clock_ = harness::machine_clock();
     ClientTimings sampled_;
-    ClientProcess& process_;
+    // Null for a library, because the time of its adapter is the system's own.
+    const ClientProcess* const timed_;
+    RequestChannel& process_;
     // The last member, because its destructor runs the handlers of the remaining requests.
-    const std::unique_ptr<ClientProcess> owned_;
+    const std::unique_ptr<RequestChannel> owned_;
 };
 
 class ProgramSource final : public TopicSource {
 public:
-    ProgramSource(std::unique_ptr<ClientProcess> process, std::string topic)
-        : process_(std::move(process)), topic_(std::move(topic)) {}
+    ProgramSource(std::unique_ptr<RequestChannel> process, std::string topic, bool is_library)
+        : process_(std::move(process)), topic_(std::move(topic)), is_library_(is_library) {}
 
     Result<std::uint64_t> read(std::uint64_t offset, const RecordVisitor& visit) override {
         const auto reply = process_->call(
             {{"op", "read"}, {"topic", topic_}, {"offset", offset}, {"limit", limit_}});
         if (!reply) return reply.error();
         const json& records = member(*reply, "records");
-        if (!records.is_array()) {
+        // Go encodes an empty list as null.
+        if (!records.is_array() && !(records.is_null() && reply->contains("records"))) {
             return process_->fail("replied to \"read\" without the list \"records\"");
         }
         std::vector<std::pair<std::uint64_t, std::string>> decoded;
@@ -170,13 +184,13 @@ public:
                              ? protocol::base64_decode(text.get_ref<const std::string&>())
                              : std::nullopt;
             if (!value || !place.is_number_unsigned()) {
-                return process_->fail(
+                return bad_record(
                     fmt::format("returned the record {}, but a record must have an integer "
                                 "\"offset\" and a \"value\" in Base64",
                                 harness::output_excerpt(record.dump())));
             }
             if (place.get<std::uint64_t>() < offset) {
-                return process_->fail(fmt::format(
+                return bad_record(fmt::format(
                     "returned offset {} where the next offset must be at least {}; \"read\" must "
                     "start at the requested offset and keep the order",
                     place.get<std::uint64_t>(), offset));
@@ -191,17 +205,43 @@ public:
     }
 
 private:
-    const std::unique_ptr<ClientProcess> process_;
+    // Returns the error for an invalid record.  An adapter passes on what its library returns, and
+    // a corrupt store can return keys out of order, so there the read fails and not the client.
+    Error bad_record(const std::string& what) {
+        return is_library_ ? Error{Errc::kIo, "the library " + what} : process_->fail(what);
+    }
+
+    const std::unique_ptr<RequestChannel> process_;
     const std::string topic_;
+    const bool is_library_;
     std::uint64_t largest_bytes_ = 1;
     std::uint64_t limit_ = kFirstReadLimit;  // It follows the record size, to keep replies small.
+};
+
+class QueueSource final : public TopicSource {
+public:
+    explicit QueueSource(QueueLog& log) : log_(log) {}
+
+    Result<std::uint64_t> read(std::uint64_t offset, const RecordVisitor& visit) override {
+        return log_.read(offset, leaves_backlog_, visit);
+    }
+    bool leave_backlog() override {
+        leaves_backlog_ = true;
+        return true;
+    }
+
+private:
+    QueueLog& log_;
+    bool leaves_backlog_ = false;
 };
 
 class ProgramClient final : public SystemClient {
 public:
     ProgramClient(LaunchPlan plan, const CommandOptions& options,
-                  const harness::OpenRequest& request)
+                  const harness::OpenRequest& request, LibraryLink* library)
         : plan_(std::move(plan)),
+          library_(library),
+          is_queue_(options.is_queue),
           timeout_ms_(options.client_timeout_ms),
           directory_(request.directory),
           durability_(request.durability) {}
@@ -233,19 +273,38 @@ public:
             WALRUS_RETURN_IF_ERROR(status_of(
                 (*process)->call({{"op", "init"}, {"transactional_id", transactional_id}})));
         }
-        return std::unique_ptr<harness::Producer>(
-            std::make_unique<ProgramProducer>(std::move(*process), topics, state_));
+        std::vector<QueueLog*> queues;
+        for (std::size_t i = 0; is_queue_ && i < topics.size(); ++i) {
+            const auto log = queue(topics[i]);
+            if (!log) return log.error();
+            queues.push_back(*log);
+        }
+        return std::unique_ptr<harness::Producer>(std::make_unique<ProgramProducer>(
+            std::move(*process), topics, std::move(queues), state_));
     }
 
     Result<std::unique_ptr<TopicSource>> source(const std::string& topic,
                                                 std::optional<std::uint32_t> node) override {
-        auto process = start(node ? plan_.node_clients[*node] : plan_.client);
+        if (is_queue_) {
+            const auto log = queue(topic);
+            if (!log) return log.error();
+            return std::unique_ptr<TopicSource>(std::make_unique<QueueSource>(**log));
+        }
+        auto process =
+            start(node && library_ == nullptr ? plan_.node_clients[*node] : plan_.client);
         if (!process) return std::move(process).error();
         return std::unique_ptr<TopicSource>(
-            std::make_unique<ProgramSource>(std::move(*process), topic));
+            std::make_unique<ProgramSource>(std::move(*process), topic, library_ != nullptr));
+    }
+
+    Status forget_consumed_records() override {
+        const std::lock_guard lock(queues_mutex_);
+        for (const auto& [topic, log] : queues_) WALRUS_RETURN_IF_ERROR(log->forget());
+        return {};
     }
 
     Status check() const override {
+        if (library_ != nullptr) return library_->check();
         const std::lock_guard lock(state_.mutex);
         return state_.failure;
     }
@@ -263,15 +322,31 @@ public:
 
 private:
     // Starts a process, unless an earlier one has shown that the program is broken.
-    Result<std::unique_ptr<ClientProcess>> start(const std::vector<std::string>& arguments) {
+    Result<std::unique_ptr<RequestChannel>> start(const std::vector<std::string>& arguments) {
         WALRUS_RETURN_IF_ERROR(check());
-        return ClientProcess::start({.arguments = arguments,
-                                     .log = fmt::format("{}/client-{}.log", directory_, ++started_),
-                                     .timeout_ms = timeout_ms_,
-                                     .on_failure = [this](const Error& error) {
-                                         const std::lock_guard lock(state_.mutex);
-                                         if (state_.failure) state_.failure = error;
-                                     }});
+        if (library_ != nullptr) return library_->open_channel();
+        auto process =
+            ClientProcess::start({.arguments = arguments,
+                                  .log = fmt::format("{}/client-{}.log", directory_, ++started_),
+                                  .timeout_ms = timeout_ms_,
+                                  .on_failure = [this](const Error& error) {
+                                      const std::lock_guard lock(state_.mutex);
+                                      if (state_.failure) state_.failure = error;
+                                  }});
+        if (!process) return std::move(process).error();
+        return std::unique_ptr<RequestChannel>(std::move(*process));
+    }
+
+    // Returns the log of a queue, which all its readers share.  The first call opens the log.
+    Result<QueueLog*> queue(const std::string& topic) {
+        const std::lock_guard lock(queues_mutex_);
+        if (queues_.contains(topic)) return queues_[topic].get();
+        auto channel = start(plan_.client);
+        if (!channel) return std::move(channel).error();
+        auto log = QueueLog::open(std::move(*channel), topic,
+                                  fmt::format("{}/consumed-{}", directory_, topic));
+        if (!log) return std::move(log).error();
+        return (queues_[topic] = std::move(*log)).get();
     }
 
     // Sends a request to the process that neither appends nor reads.
@@ -285,20 +360,25 @@ private:
     }
 
     const LaunchPlan plan_;
+    LibraryLink* const library_;
+    const bool is_queue_;
     const std::uint64_t timeout_ms_;
     const std::string directory_;
     const harness::Durability durability_;
     ClientState state_;
     std::atomic<std::uint32_t> started_{0};
-    std::unique_ptr<ClientProcess> admin_;
+    std::unique_ptr<RequestChannel> admin_;
+    std::mutex queues_mutex_;
+    std::map<std::string, std::unique_ptr<QueueLog>> queues_;
 };
 
 }  // namespace
 
 std::unique_ptr<SystemClient> make_program_client(const LaunchPlan& plan,
                                                   const CommandOptions& options,
-                                                  const harness::OpenRequest& request) {
-    return std::make_unique<ProgramClient>(plan, options, request);
+                                                  const harness::OpenRequest& request,
+                                                  LibraryLink* library) {
+    return std::make_unique<ProgramClient>(plan, options, request, library);
 }
 
 }  // namespace walrus::compare

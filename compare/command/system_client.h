@@ -22,6 +22,8 @@ public:
     // Visits some of the records at `offset` and after it, in order, and returns their number.
     // Returns 0 only at the end of the topic.  A call that fails has visited no record.
     virtual Result<std::uint64_t> read(std::uint64_t offset, const RecordVisitor& visit) = 0;
+    // Works as in harness::Reader.
+    virtual bool leave_backlog() { return false; }
 };
 
 // producer() and source() may be called from any thread, and the other methods from one thread.
@@ -43,7 +45,8 @@ public:
     virtual Result<std::unique_ptr<TopicSource>> source(const std::string& topic,
                                                         std::optional<std::uint32_t> node) = 0;
 
-    // These two are as in harness::System.
+    // These are as in harness::System.
+    virtual Status forget_consumed_records() { return {}; }
     virtual Status check() const = 0;
     virtual harness::ClientBottleneck bottleneck() const = 0;
 };

@@ -20,6 +20,7 @@ namespace {
 constexpr const char* kCheckDriverExamples = R"(
 Examples:
   walrus-harness check-driver scenarios/drivers/redis.toml
+  walrus-harness check-driver scenarios/drivers/starters/python/library.toml
   walrus-harness -o json check-driver my-system.toml
 
 The check starts the system, appends and reads records, and kills and restarts a node.

@@ -160,6 +160,9 @@ public:
         static_cast<void>(timeout_ms);
         return false;
     }
+    // Makes the reader of a queue leave the newest records queued, so that a fault has records to
+    // lose.  Returns true if the reader lags from now on, and false if its reads delete nothing.
+    virtual bool leave_backlog() { return false; }
 
 private:
     std::uint64_t counted_ = 0;
@@ -197,6 +200,9 @@ public:
         return Error{Errc::kUnsupported, "load.transaction: this system has no transactions"};
     }
     virtual Result<std::unique_ptr<Reader>> reader(std::uint32_t topic) = 0;
+    // The driver of a queue remembers the records that were read and deleted, and gives them to
+    // later readers too.  After this call, new readers get only the records that are still queued.
+    virtual Status forget_consumed_records() { return {}; }
     // Processes other than this one that belong to the system; for resources and faults.
     virtual std::vector<pid_t> processes() { return {}; }
     // Settings with which another process opens this very system while it runs; empty where a

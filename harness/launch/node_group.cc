@@ -36,8 +36,8 @@ Status prepare_directories(const NodeLaunch& launch) {
 }
 
 bool reports_problem(const std::string& line) {
-    constexpr std::array<std::string_view, 6> kWords = {"error", "exception", "fatal",
-                                                        "fail",  "cannot",    "invalid"};
+    constexpr std::array<std::string_view, 7> kWords = {"panic", "error",  "exception", "fatal",
+                                                        "fail",  "cannot", "invalid"};
     const auto same = [](unsigned char a, char b) { return std::tolower(a) == b; };
     return std::ranges::any_of(kWords, [&](std::string_view word) {
         return !std::ranges::search(line, word, same).empty();
@@ -87,9 +87,14 @@ Status NodeGroup::restart(std::uint32_t node) {
     if (!launch.environment.empty()) arguments.emplace_back("/usr/bin/env");
     arguments.insert(arguments.end(), launch.environment.begin(), launch.environment.end());
     arguments.insert(arguments.end(), launch.arguments.begin(), launch.arguments.end());
+    const auto streams = launch.streams ? launch.streams->connect(log_path_of(launch))
+                                        : Result<StandardStreams>(StandardStreams{});
+    if (!streams) return streams.error();
+    const int output = launch.streams ? streams->output.get() : log->get();
     auto process = SupervisedProcess::start({.arguments = std::move(arguments),
                                              .directory = launch.directory,
-                                             .output = log->get(),
+                                             .input = streams->input.get(),
+                                             .output = output,
                                              .error = log->get()});
     if (!process) return std::move(process).error();
     if (launch.place.started) launch.place.started((*process)->pid());
@@ -142,17 +147,39 @@ std::vector<pid_t> NodeGroup::processes() const {
 
 Status NodeGroup::wait_ready(std::uint32_t node, std::uint64_t timeout_ms) {
     const NodeLaunch& launch = nodes_[node].launch;
-    std::string unmet;
-    machine_clock().poll_until(timeout_ms * 1'000'000, launch.ready_poll_ns, [&] {
-        unmet = unmet_condition(node);
-        return unmet.empty() || !check_alive(node);
-    });
     WALRUS_RETURN_IF_ERROR(check_alive(node));
-    if (unmet.empty()) return {};
+    const Status ready = await_conditions(node, timeout_ms);
+    WALRUS_RETURN_IF_ERROR(check_alive(node));
+    if (ready) return {};
+    const std::string& unmet = ready.error().message;
+    if (ready.error().code != Errc::kTimeout)
+        return Error{Errc::kClosed, fmt::format("node {} did not start: {}", launch.name, unmet)};
     return Error{Errc::kTimeout,
                  fmt::format("node {} was not ready within {} (the setting start_timeout): {}; {}",
                              launch.name, format_duration(timeout_ms * 1'000'000), unmet,
                              quoted_log(recent_log(node)))};
+}
+
+Status NodeGroup::await_conditions(std::uint32_t node, std::uint64_t timeout_ms) {
+    const NodeLaunch& launch = nodes_[node].launch;
+    if (launch.streams) {
+        Status ready = launch.streams->await_ready(timeout_ms);
+        // The output of a process ends shortly before its supervisor reports the exit.
+        if (!ready && ready.error().code == Errc::kClosed) wait_status(node);
+        return ready;
+    }
+    PacedClock& clock = machine_clock();
+    const std::uint64_t begin_ns = clock.monotonic_ns();
+    for (;;) {
+        std::string unmet = unmet_condition(node);
+        if (unmet.empty()) return {};
+        const std::uint64_t waited_ms = (clock.monotonic_ns() - begin_ns) / 1'000'000;
+        // The pause grows with the wait, so that it adds about a tenth to the time of a start.
+        const std::uint64_t pause_ms =
+            std::min(1 + waited_ms / 10, launch.ready_poll_ns / 1'000'000);
+        if (waited_ms >= timeout_ms || nodes_[node].process->wait(pause_ms))
+            return Error{Errc::kTimeout, std::move(unmet)};
+    }
 }
 
 Status NodeGroup::check_alive(std::uint32_t node) {
@@ -201,13 +228,21 @@ Status NodeGroup::stop(std::uint32_t node, std::uint64_t timeout_ms) {
 }
 
 void NodeGroup::send_stop_signal(std::uint32_t node) {
-    if (check_alive(node)) ::kill(nodes_[node].process->pid(), nodes_[node].launch.stop_signal);
+    if (!check_alive(node)) return;
+    const NodeLaunch& launch = nodes_[node].launch;
+    if (launch.streams) return launch.streams->close_input();
+    ::kill(nodes_[node].process->pid(), launch.stop_signal);
 }
 
 Status NodeGroup::await_stop(std::uint32_t node, std::uint64_t timeout_ms) {
     const auto& [launch, process, log_start] = nodes_[node];
     if (process == nullptr || process->wait(timeout_ms)) return {};
     process->kill();
+    if (launch.streams) {
+        return Error{Errc::kTimeout,
+                     fmt::format("node {} still ran {} ms after the end of its standard input",
+                                 launch.name, timeout_ms)};
+    }
     return Error{Errc::kTimeout, fmt::format("node {} still ran {} ms after SIG{}", launch.name,
                                              timeout_ms, ::sigabbrev_np(launch.stop_signal))};
 }

@@ -16,6 +16,21 @@
 
 namespace walrus::harness {
 
+// The descriptors that become the standard input and output of a process.
+struct StandardStreams {
+    FileDescriptor input{};
+    FileDescriptor output{};
+};
+
+// The callbacks of a node that serves requests on its standard input and output.
+struct NodeStreams {
+    // Creates the streams before each start.  `log` is the file that gets the standard error.
+    std::function<Result<StandardStreams>(const std::string& log)> connect{};
+    // Waits for the node's first response.  Fails with kTimeout, or with kClosed if none can come.
+    std::function<Status(std::uint64_t timeout_ms)> await_ready{};
+    std::function<void()> close_input{};
+};
+
 struct NodeLaunch {
     std::string name;       // "n1".
     std::string directory;  // The node runs in it.  It holds the configuration files and the log.
@@ -33,7 +48,10 @@ struct NodeLaunch {
     std::string ready_log = {};
     std::function<bool(const std::string& log)> is_ready = {};
     std::vector<std::string> ready_command = {};
-    std::uint64_t ready_poll_ns = 20'000'000;
+    std::uint64_t ready_poll_ns = 20'000'000;  // The longest pause between two checks.
+
+    // If set, these replace the conditions above, and the stop signal of stop() and stop_all().
+    std::optional<NodeStreams> streams = {};
 };
 
 // Used by one thread, but any thread may call facts().  The nodes are killed when the thread that
@@ -84,6 +102,8 @@ private:
     std::string recent_log(std::uint32_t node) const;
     // Returns the first readiness condition that does not hold, or "" if the node is ready.
     std::string unmet_condition(std::uint32_t node) const;
+    // Waits until the node is ready or has exited.  The error names the unmet condition.
+    Status await_conditions(std::uint32_t node, std::uint64_t timeout_ms);
     void send_stop_signal(std::uint32_t node);
     // Fails with kTimeout, and kills the node, if it does not exit.
     Status await_stop(std::uint32_t node, std::uint64_t timeout_ms);

@@ -54,13 +54,14 @@ bool ProofConsumer::poll(std::uint32_t topic) {
         follow.next = 0;
         follow.empty_read_ns = 0;
     }
+    const bool lags = follow.reader->leave_backlog();
     PollOp poll{.consumer = follow.id, .topic = topic, .begin_ns = clock_.monotonic_ns()};
     RunBuilder runs(plan_.run_id, poll);
     const auto got = follow.reader->read_at(
         [&](std::uint64_t offset, Bytes record) { runs.add(offset, record); });
     poll.end_ns = clock_.monotonic_ns();
     if (!got) poll.error = got.error().message;
-    const bool may_be_stale = runs.empty() && plan_.progress != nullptr &&
+    const bool may_be_stale = !lags && runs.empty() && plan_.progress != nullptr &&
                               plan_.progress->of(topic).accepted_ns > follow.empty_read_ns;
     if (may_be_stale) follow.empty_read_ns = poll.begin_ns;
     if (!got || !runs.empty() || may_be_stale) history_.poll(poll);

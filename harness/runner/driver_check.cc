@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <optional>
 
+#include "harness/driver/file_descriptor.h"
 #include "harness/driver/nodes.h"
 #include "harness/driver/settings.h"
 #include "harness/metrics/paced_clock.h"
@@ -43,6 +44,7 @@ class RunningSystemCheck {
 public:
     RunningSystemCheck(System& system, const Settings& settings)
         : system_(system),
+          is_library_(settings.contains("library")),
           start_timeout_ms_(
               SettingsReader(settings).duration_ns("start_timeout", kCheckTimeoutMs * 1'000'000) /
               1'000'000) {}
@@ -59,19 +61,28 @@ public:
         // The values are binary, and their lengths need every kind of Base64 padding.
         for (std::size_t i = 0; i < kCheckedRecords; ++i) {
             SentRecord& record = sent_.emplace_back();
-            record.value.resize(i == kCheckedRecords / 2 ? kLargeRecordBytes : 40 + i);
+            record.value.resize(i + 1 == kCheckedRecords ? kLargeRecordBytes : 40 + i);
             for (char& byte : record.value) byte = static_cast<char>(random_.next());
             const Bytes value = as_bytes(record.value);
             WALRUS_RETURN_IF_ERROR(producer_->append_async(0, std::span(&value, 1), record));
         }
         WALRUS_RETURN_IF_ERROR(producer_->drain());
+        // The large record comes last, because a system may disconnect a client that sends it.
+        std::string size_limit;
+        if (!sent_.back().outcome) {
+            size_limit =
+                fmt::format("; one of {} bytes failed, probably at a size limit: {}",
+                            format_count(kLargeRecordBytes), sent_.back().outcome.error().message);
+            failed_value_ = std::move(sent_.back().value);
+            sent_.pop_back();
+        }
         for (const SentRecord& record : sent_) {
             if (record.outcome) continue;
             return check_failed(fmt::format("an append of {} bytes failed without any fault: {}",
                                             record.value.size(), record.outcome.error().message));
         }
-        return fmt::format("{} records were acknowledged, {} offsets", sent_.size(),
-                           sent_.front().offset ? "with" : "without");
+        return fmt::format("{} records were acknowledged, {} offsets{}", sent_.size(),
+                           sent_.front().offset ? "with" : "without", size_limit);
     }
 
     Result<std::string> read() {
@@ -141,7 +152,33 @@ public:
                 appended.error().message);
         }
         WALRUS_RETURN_IF_ERROR(read_all(system_.reader(0), 0));
+        if (is_library_) return std::string("the library opened again after kill -9");
         return std::string("the client survived kill -9 of the leader, and reconnected");
+    }
+
+    // Finds the mistakes of an adapter that a fault run would blame on its library.
+    Result<std::string> reopen() {
+        Nodes& nodes = *system_.nodes();
+        const auto append_one = [&](const char* text) {
+            SentRecord& record = sent_.emplace_back();
+            record.value = text;
+            const Bytes value = as_bytes(record.value);
+            return producer_->append(0, std::span(&value, 1));
+        };
+        WALRUS_RETURN_IF_ERROR(append_one("before the clean restart"));
+        WALRUS_RETURN_IF_ERROR(system_.stop());
+        if (files_below(nodes.facts(0).data).empty())
+            return check_failed(
+                "the directory {data} is empty; the library must keep its files there");
+        WALRUS_RETURN_IF_ERROR(nodes.start(0));
+        WALRUS_RETURN_IF_ERROR(nodes.wait_ready(0, start_timeout_ms_));
+        WALRUS_RETURN_IF_ERROR(append_one("after the clean restart"));
+        if (const Status kept = expect_sent_records(system_.reader(0)); !kept) {
+            return check_failed(fmt::format(
+                "after a clean restart, {}; the adapter must continue after the last stored record",
+                kept.error().message));
+        }
+        return std::string("a clean restart kept every record");
     }
 
 private:
@@ -175,8 +212,9 @@ private:
     }
 
     Status expect_sent_records(Result<std::unique_ptr<Reader>> reader) {
-        const auto records = read_all(std::move(reader), sent_.size());
+        auto records = read_all(std::move(reader), sent_.size());
         if (!records) return records.error();
+        std::erase_if(*records, [&](const auto& record) { return record.second == failed_value_; });
         if (records->size() != sent_.size()) {
             return check_failed(fmt::format("{} records were appended, but {} were read",
                                             sent_.size(), records->size()));
@@ -200,10 +238,12 @@ private:
     }
 
     System& system_;
+    const bool is_library_;
     const std::uint64_t start_timeout_ms_;
     PacedClock& clock_ = machine_clock();
     SeededRandom random_{1};
     std::deque<SentRecord> sent_;
+    std::optional<std::string> failed_value_;  // A failed append may still have been stored.
     std::unique_ptr<Producer> producer_;  // It is destroyed before the records that it completes.
     std::uint32_t leader_ = 0;
 };
@@ -223,8 +263,12 @@ Status check_durability_class(const Driver& driver, const OpenRequest& request, 
     if (thorough) steps.emplace_back("speed", &Check::speed);
     const bool is_external = (*system)->nodes() == nullptr;
     if (thorough && !is_external) {
-        steps.insert(steps.end(),
-                     {{"leader", &Check::leader}, {"restart", &Check::kill_and_restart}});
+        if (!request.settings.contains("library")) {
+            steps.emplace_back("leader", &Check::leader);
+        } else if (request.durability != Durability::kNone) {
+            steps.emplace_back("reopen", &Check::reopen);
+        }
+        steps.emplace_back("restart", &Check::kill_and_restart);
     }
     Status outcome;
     Check check(**system, request.settings);

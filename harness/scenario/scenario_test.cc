@@ -143,6 +143,7 @@ TEST(Scenario, EveryFileOfTheProjectIsValid) {
          std::filesystem::recursive_directory_iterator(WALRUS_SCENARIO_DIRECTORY)) {
         const std::string kind = entry.path().extension();
         if (kind != ".toml" && kind != ".yaml") continue;
+        if (entry.path().filename() == "Cargo.toml") continue;
         ++files;
         const Result<std::string> name = checked_name(entry.path(), registry);
         ASSERT_TRUE(name) << name.error().message;
