@@ -111,6 +111,7 @@ if $with_checks; then
         "libclang-rt$clang_suffix-dev"  # libFuzzer and sanitizers of clang
         "clang-tidy$clang_suffix"       # .clang-tidy
         clang-format         # .clang-format
+        mold                 # links the test programs faster
         shellcheck           # scripts/lint.py, with the next two
         flake8
         mypy

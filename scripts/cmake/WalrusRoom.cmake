@@ -28,6 +28,11 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GRE
   target_compile_options(walrus_warnings INTERFACE -Wno-maybe-uninitialized)
 endif()
 
+if(WALRUS_USE_MOLD)
+  include(CheckLinkerFlag)
+  check_linker_flag(CXX -fuse-ld=mold WALRUS_HAVE_MOLD)
+endif()
+
 add_library(walrus_sanitize INTERFACE)
 if(WALRUS_SANITIZE)
   target_compile_options(walrus_sanitize INTERFACE -fsanitize=${WALRUS_SANITIZE}
@@ -170,6 +175,10 @@ function(walrus_target target)
   target_compile_options(${target} PRIVATE -ffile-prefix-map=${PROJECT_SOURCE_DIR}/=)
   if(TARGET_COLD)
     target_compile_options(${target} PRIVATE ${walrus_cold_options})
+  endif()
+  if(WALRUS_USE_MOLD AND WALRUS_HAVE_MOLD)
+    # A linker that forks would hide its CPU time from scripts/check.sh.
+    target_link_options(${target} PRIVATE -fuse-ld=mold LINKER:--no-fork)
   endif()
   target_link_libraries(${target} PRIVATE $<BUILD_INTERFACE:walrus_warnings>
                                           $<BUILD_INTERFACE:walrus_sanitize>)
