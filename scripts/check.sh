@@ -1,67 +1,116 @@
 #!/usr/bin/env bash
 # Installs what is missing, and checks the rules, the release build, the tests and the
 # specification.  .ci/run adds the slow checks.
-#   check.sh [--quick | --full | --only STEP,...] [--also STEP,...] [--no-setup] [--help]
-#     --quick     the rules and the dev preset (ASan, UBSan) only
-#     --full      every step below except sanitized, which dev includes; run it before a release.
-#                 In a clean checkout, it skips the steps that it has passed at this commit.
+#   check.sh [--quick | --full | --only STEP,...] [--also STEP,...] [--no-setup] [--list] [--help]
+#     --quick     the rules, and all tests with ASan and UBSan (the step dev)
+#     --full      every step below; run it before a release.  In a clean checkout, it skips the
+#                 steps that have passed at this commit on this machine.
 #     --only      only the named steps
 #     --also      these steps after the others
-#     --no-setup  install nothing; what is missing makes its step fail
-# The default steps are layers, tidy, lint, self-tests, format, gate and spec.  The others:
-#     slow        the tests that gate leaves out: the harness on real systems, released data,
-#                 the manual's remedies, exhaustive searches, benchmarks, and a long simulation
-#     faults      scenarios/suites/quick.toml on real brokers, which have three event loops
-#     upgrade     a rolling upgrade from the previous release and a rollback (needs the git history)
-#     sanitized   the end-to-end tests against a walrusd that is built with ASan and UBSan,
-#                 except for the slow ones of walrus-cli and of the oldest releases
-#     threads     the end-to-end tests of the event loops against a walrusd that is built with TSan
-#     java        the Java load generator (downloads Kafka's jars, even with --no-setup)
-#     object-store  tiering, restores, capacity steps and faults on a real MinIO (installs it with
-#                 micromamba, even with --no-setup)
-#     clang-tidy  every C++ file that is not in scripts/clang_tidy_older.txt
-#     dev, tsan   all tests with ASan and UBSan; the unit and stress tests with TSan
-#     headers     each public header compiles alone
-#     fuzz        every fuzzer, for 15 s each
-# While tests wait, later steps are built at idle priority.  Steps that run the harness wait for
-# those builds, because it gives no verdict on a busy host.  So name such steps last.
-# Logs are kept in build/check/.  The last line is "N passed, N failed": tests, and steps that
-# failed without running any.  The exit code is 0 only when nothing failed.
+#     --no-setup  install nothing, except Kafka, MinIO and stores for the steps that test them
+#     --list      print the steps instead of running them
+# The default steps are layers, tidy, lint, self-tests, format, gate and spec.  CI adds these:
+#     slow          the tests that gate leaves out: the harness on real systems, released data,
+#                   the manual's remedies, exhaustive searches, benchmarks, and a long simulation
+#     faults        kills, pauses and lost disks on real brokers, which have three event loops
+#     rare-faults   every other kind of fault, except those of the object store
+#     java          the Java load generator, and the driver of real Kafka brokers
+#     object-store  tiering, restores, capacity steps and faults on a real MinIO (needs micromamba)
+#     upgrade       a rolling upgrade from the previous release, and a rollback (needs git history)
+#     sanitized     most end-to-end tests, against a walrusd that is built with ASan and UBSan
+#     threads       the end-to-end tests of the event loops, against a walrusd with TSan
+#     clang-tidy    every C++ file that is not in scripts/clang_tidy_older.txt
+#     slice         one part of the steps below, chosen by the commit
+# Long steps have numbered parts, such as tsan.2.  The plain name means all parts.
+#     dev-programs  the GoogleTest programs with ASan and UBSan
+#     dev-scripts   the other tests with ASan and UBSan, as far as sanitized leaves them out
+#     tsan          the unit and stress tests with TSan
+#     fuzz          every fuzzer, for 15 s each
+#     headers       each public header compiles alone
+#     spec-full     all models and known bugs of the specification
+#     differential  the same random requests to Kafka and to Walrus, on one broker and on three
+#     scenarios, partitions, mutants, gray, gray-kafka, gray-full   the other scenario suites
+# Examples:
+#   scripts/check.sh --only gate,slow,faults
+#   scripts/check.sh --full --list
+# While tests wait, later steps are built at idle priority.  Logs are kept in build/check/.  The
+# last line is "N passed, N failed": tests, and steps that failed without running any.  The exit
+# code is 0 only when nothing failed.
 set -euo pipefail
-cd "$(dirname "${BASH_SOURCE[0]}")/.."
+script=$(realpath "${BASH_SOURCE[0]}")
+cd "${script%/*}/.."
 
 # The release from which a running cluster must upgrade one broker at a time.
 previous_release=3a9baba
 
 rules=(layers tidy lint self-tests format)
+ci_steps=(slow faults rare-faults java object-store upgrade sanitized threads clang-tidy)
+sliced_steps=(scenarios partitions mutants differential spec-full dev-programs dev-scripts tsan
+    fuzz headers gray gray-kafka gray-full)
+declare -A part_counts=([scenarios]=3 [dev-programs]=4 [dev-scripts]=3 [tsan]=2 [gray-kafka]=3
+    [gray-full]=7)
+declare -A suites=(
+    [faults]=scenarios/suites/quick.toml
+    [rare-faults]=scenarios/suites/rare-faults.toml
+    [object-store]=scenarios/resilience/object-store.toml
+    [scenarios]=scenarios/suites/full.toml
+    [partitions]=scenarios/suites/partitions.toml
+    [mutants]=scenarios/suites/mutants.toml
+    [gray]=scenarios/suites/gray-failures.toml
+    [gray-kafka]=scenarios/suites/gray-failures-kafka.toml
+    [gray-full]=scenarios/suites/gray-failures-full.toml
+)
+prepared_steps=" upgrade sanitized threads clang-tidy dev dev-programs dev-scripts tsan fuzz "
+prepared_steps+="headers "
+
+# Random tests take a seed that follows from the commit: new ones with every commit, and the same
+# whoever checks it.
+commit=$(git rev-parse HEAD 2>/dev/null) || commit=1
+export WALRUS_SEED=${WALRUS_SEED:-$((16#${commit:0:12}))}
+long_simulation_s=${WALRUS_SIM_SECONDS:-240}
+export WALRUS_SIM_SECONDS=${WALRUS_SIM_SECONDS:-30}
+
+# Prints the named steps, one on each line, and replaces a step that has parts by its parts.
+expand_steps() {
+    local name
+    for name in "$@"; do
+        if [[ $name == slice ]]; then
+            echo "${slices[16#${commit:0:12} % ${#slices[@]}]}"
+        elif [[ -n ${part_counts[$name]:-} ]]; then
+            seq -f "$name.%g" "${part_counts[$name]}"
+        else
+            echo "$name"
+        fi
+    done
+}
+mapfile -t slices < <(expand_steps "${sliced_steps[@]}")
+
 steps=("${rules[@]}" gate spec)
-all_steps=("${steps[@]}" upgrade threads clang-tidy slow faults java object-store dev headers tsan
-    fuzz)
-prepared_steps=" upgrade sanitized threads clang-tidy "
-quiet_steps=" slow faults java object-store dev tsan "
+all_steps=("${steps[@]}" "${ci_steps[@]}" "${sliced_steps[@]}")
 resumes=false
-spec_options=()
 setup=true
+lists=false
 while [[ $# -gt 0 ]]; do
     option=$1
     shift
     case $option in
         --quick) steps=("${rules[@]}" dev) ;;
-        --full) steps=("${all_steps[@]}") spec_options=(--full) resumes=true ;;
+        --full) steps=("${all_steps[@]}") resumes=true ;;
         --only | --also)
             IFS=, read -ra named <<<"${1:-}"
             shift || true
             [[ $option == --also ]] || steps=()
             steps+=("${named[@]}")
             for name in "${named[@]:-}"; do
-                [[ " ${all_steps[*]} sanitized " == *" $name "* ]] && continue
+                [[ " ${all_steps[*]} ${slices[*]} slice dev " == *" ${name// /?} "* ]] && continue
                 echo "check.sh: $option: there is no step '$name' (see --help)" >&2
                 exit 2
             done
             ;;
         --no-setup) setup=false ;;
+        --list) lists=true ;;
         --help)
-            sed -n '2,/^set /{/^set /d;s/^# \?//;p}' "${BASH_SOURCE[0]}"
+            sed -n '2,/^set /{/^set /d;s/^# \?//;p}' "$script"
             exit 0
             ;;
         *)
@@ -70,133 +119,31 @@ while [[ $# -gt 0 ]]; do
             ;;
     esac
 done
+mapfile -t steps < <(expand_steps "${steps[@]}" | awk '!seen[$0]++')
 
 export PATH=$PATH:$PWD/build/tools
-logs=build/check
-mkdir -p "$logs"
-prepared=$logs/prepared
-table=()
-add_row() { table+=("$(printf '%-12s %-7s %8s %8s %8s %7s %7s %8s' "$@")"); }
-add_row step result "build s" "test s" "CPU s" passed failed skipped
-passed=0
-failed=0
-
-# Prints how far a step is, from the last counter of Ninja or CTest in its log.
-progress_of() {
-    tail -n 200 "$1" | awk -F'[][/ ]+' '
-        /^\[[0-9]+\/[0-9]+\] / { state = "building, " $2 " of " $3 }
-        /^ *[0-9]+\/[0-9]+ Test / { sub(/^ +/, ""); state = "testing, " $1 " of " $2 }
-        END { print state ? state : "running" }'
-}
-
-# show_progress LOG: updates one line on a terminal, or else prints a line every minute.  It polls
-# the log, because a pipe would stay open for as long as any process that a test left behind.
-show_progress() {
-    local next=$((SECONDS + 60))
-    while sleep 1 >/dev/null 2>&1 && kill -0 $$ 2>/dev/null; do
-        if [[ -t 1 ]]; then
-            printf '\r\033[K   %s (at %d s; log in %s)' "$(progress_of "$1")" "$SECONDS" "$1"
-        elif ((SECONDS >= next)); then
-            printf '   %s (at %d s)\n' "$(progress_of "$1")" "$SECONDS"
-            next=$((SECONDS + 60))
-        fi
-    done
-}
-
-# Prints the CPU seconds of the ended children of the process $1.
-cpu_seconds() { awk -v hz="$(getconf CLK_TCK)" '{ print int(($16 + $17) / hz) }' "/proc/$1/stat"; }
-
-# step NAME COMMAND...: runs it into its log, shows the log when it fails, and goes on.
-step() {
-    local name=$1 begin=$SECONDS result=ok
-    local log=$logs/$name.log cpu_s
-    shift
-    cpu_s=$(cpu_seconds $$)
-    step_build_s=0
-    step_passed=0
-    step_failed=0
-    step_skipped=0
-    printf -- '-- %-12s (at %d s)\n' "$name" "$SECONDS"
-    show_progress "$log" &
-    local reporter=$!
-    "$@" >"$log" 2>&1 || result=FAILED
-    kill "$reporter" 2>/dev/null || true
-    if [[ -t 1 ]]; then printf '\r\033[K'; fi
-    if [[ $result == FAILED ]]; then
-        # Without the lines that say what went well.
-        grep -vE '^\[[0-9]+/[0-9]+\] |^ +Start +[0-9]+: | +Passed +[0-9.]+ sec$' "$log" |
-            grep -vE '\*\*\*Skipped|\(Skipped\)$| \.\.\. ok$|^\[(=+|-+| RUN +| +OK )\]|^$' |
-            sed -E '/^[^ ]* \/ [^ ]*: passed$/,/^report: /d; s/\.{4,}/ /' | tail -n 300
-        [[ $name == setup ]] ||
-            echo "To repeat this step: WALRUS_SEED=${WALRUS_SEED:-1} scripts/check.sh --only $name"
-    fi
-    count_tests "$name" "$log"
-    [[ $result == ok || $step_failed -gt 0 ]] || step_failed=1
-    passed=$((passed + step_passed))
-    failed=$((failed + step_failed))
-    cpu_s=$(($(cpu_seconds $$) - cpu_s + $(cat "$prepared/$name" 2>/dev/null || echo 0)))
-    add_row "$name" "$result" "$step_build_s" $((SECONDS - begin - step_build_s)) "$cpu_s" \
-        "$step_passed" "$step_failed" "$step_skipped"
-    [[ $result == ok ]]
-}
-
-# Sets step_passed, step_failed and step_skipped from what the step left behind.
-count_tests() {
-    local junit=build/$1/junit.xml ran
-    if [[ -f $junit ]]; then
-        step_failed=$(junit_number failures "$junit")
-        step_skipped=$(($(junit_number skipped "$junit") + $(junit_number disabled "$junit")))
-        step_passed=$(($(junit_number tests "$junit") - step_failed - step_skipped))
-    elif ran=$(sed -n 's/^Ran \([0-9]*\) test.*/\1/p' "$2") && [[ -n $ran ]]; then
-        # "FAILED (failures=1, errors=2)"
-        step_failed=$(awk -F'[=,)]' '/^FAILED/ { n = $2 + $4 } END { print n + 0 }' "$2")
-        step_passed=$((ran - step_failed))
-    elif grep -q '^ *scenario  *exit code$' "$2"; then
-        count_scenarios "$2"
-    fi
-}
-
-# From the list at the end of a suite: "name 0", "name 20", "name skipped".
-count_scenarios() {
-    local codes
-    codes=$(awk 'list && NF == 2 && $2 ~ /^([0-9]+|skipped)$/ { print $2 }
-        /^ *scenario +exit code$/ { list = 1 }' "$1")
-    step_passed=$(grep -cx 0 <<<"$codes" || true)
-    step_skipped=$(grep -cx skipped <<<"$codes" || true)
-    step_failed=$(($(wc -l <<<"$codes") - step_passed - step_skipped))
-}
-
-junit_number() { sed -n "0,/$1=\"/s/.*$1=\"\([0-9]*\)\".*/\1/p" "$2"; }
-
-# Random tests take a seed that follows from the commit: new ones with every commit, and the same
-# whoever checks it.
-if [[ -z ${WALRUS_SEED:-} ]] && commit=$(git rev-parse HEAD 2>/dev/null); then
-    export WALRUS_SEED=$((16#${commit:0:12}))
-fi
-long_simulation_s=${WALRUS_SIM_SECONDS:-240}
-export WALRUS_SIM_SECONDS=${WALRUS_SIM_SECONDS:-30}
+# shellcheck source=scripts/checks/report.sh
+source scripts/checks/report.sh
 
 # Sanitizers find no room for their shadow memory where the kernel randomises addresses widely.
 as_is=()
 if setarch -R true 2>/dev/null; then as_is=(setarch -R); fi
 
-# building COMMAND...: runs it, and counts its time as the step's build time.
-building() {
-    local begin=$SECONDS code=0
-    "$@" || code=$?
-    step_build_s=$((${step_build_s:-0} + SECONDS - begin))
-    return "$code"
+# Configures a preset once in a run, because its tests may be running while more of it is built.
+configure() {
+    [[ -f $prepared/$1.configured ]] || { cmake --preset "$1" && touch "$prepared/$1.configured"; }
 }
 
 # build PRESET [TARGET...]
 build() {
-    building cmake --preset "$1" && building cmake --build --preset "$1" ${2:+--target "${@:2}"}
+    building configure "$1" && building cmake --build --preset "$1" ${2:+--target "${@:2}"}
 }
 
-preset() {
-    rm -f "build/$1/junit.xml"
-    build "$1" && ctest_into "$1" "$1"
-}
+install() { scripts/setup.sh "$@" --without-checks --without-rust; }
+install_kafka() { install --with-kafka && [[ -f build/kafka/pom.xml ]]; }
+
+# Prints "2/4" for the second of four parts.
+shard_of() { echo "${1#*.}/${part_counts[${1%.*}]}"; }
 
 sources() { find walrus harness compare \( -name '*.cc' -o -name '*.h' \) -print0; }
 # To mend what it finds: clang-format -i FILE...
@@ -211,97 +158,97 @@ check_format() {
     fi
     sources | xargs -0 "${formatter:-clang-format}" --dry-run -Werror --ferror-limit=1
 }
-self_tests() { python3 -B -m unittest discover -s scripts -p '*_test.py'; }
 
-# Scenarios mostly wait, so they run side by side.  What must never happen is as strict as ever; how
-# soon a server is back depends on a machine that does all this at once.
-faults() {
-    rm -rf build/faults
-    build gate || return
-    local code=0
-    build/gate/harness/walrus-harness run --quiet --jobs 2 --set check.patience=4 \
-        --set system.0.settings.broker.loops=3 \
-        --out build/faults scenarios/suites/quick.toml >build/faults.txt || code=$?
-    cat build/faults.txt
-    # A scenario that this host cannot run gives exit code 11.  It counts as a skipped test here.
-    ((code == 11)) || return "$code"
-    grep -qE '^[a-z-]+ +0$' build/faults.txt && ! grep -qE '^[^ ]+ +11$' build/faults.txt
+# run_suite STEP ARGUMENT...: runs the scenarios of a step.  They mostly wait, so several run at a
+# time.
+run_suite() {
+    local shard=()
+    [[ $1 != *.* ]] || shard=(--shard "$(shard_of "$1")")
+    rm -rf "build/$1/bundles"
+    build gate walrus-harness walrus-cli walrusd-mutant &&
+        scripts/checks/suite.py build/gate/harness/walrus-harness "${suites[${1%.*}]}" \
+            --out "build/$1/bundles" "${shard[@]}" "${@:2}"
 }
+# Safety is checked as strictly as ever.  Recovery times depend on a machine that is kept busy.
+busy_host=(--set check.timeout_multiplier=4)
 
-# ctest_into STEP PRESET ARGUMENT...: runs some tests of a preset, and counts them for the step.
-ctest_into() {
+# run_tests STEP PRESET ARGUMENT...: runs some tests of a preset, and counts them for the step.
+run_tests() {
+    local name
     mkdir -p "build/$1"
-    rm -f "build/$1/junit.xml"
-    "${as_is[@]}" ctest --preset "$2" --output-junit "$PWD/build/$1/junit.xml" "${@:3}"
+    "${as_is[@]}" ctest --preset "$2" --output-junit "$PWD/build/$1/junit.xml" "${@:3}" && return
+    scripts/checks/ctest_parts.py failed "build/$1/junit.xml" | while read -r name; do
+        echo "To repeat this test: WALRUS_SEED=$WALRUS_SEED" \
+            "WALRUS_SIM_SECONDS=$WALRUS_SIM_SECONDS" \
+            ${WALRUSD_PREVIOUS:+"WALRUSD_PREVIOUS=$WALRUSD_PREVIOUS"} \
+            "${as_is[@]}" "ctest --preset $2 -R $name"
+    done
+    return 1
 }
 
-# The steps slow and object-store run these tests, and the step gate runs all others.
+# The steps slow, java and object-store run these tests, and the step gate runs all others.
 slow_tests='^((compare|harness|bench|remedies)\.|Search/|Servers/|e2e\.(released|full_disks)_test$)'
+java_tests='^(compare\.java_client$|Servers/.*/kafka)'
 minio_tests='^(e2e\.(tiering|restore)_test|compare\.object_store_steps)$'
+# The step sanitized leaves these end-to-end tests to dev-scripts.
+slow_when_sanitized="^e2e\.(cli_.*|migrate_test|released_test)$|$minio_tests"
 
-gate() {
-    rm -f build/gate/junit.xml
-    build gate && ctest_into gate gate -E "$slow_tests|$minio_tests"
+# select_part targets|tests STEP: prints what a part of the tests with sanitizers builds or runs.
+select_part() {
+    local selection
+    case ${2%.*} in
+        dev-programs) selection=(build/dev --programs unit sim stress system) ;;
+        dev-scripts) selection=(build/dev --scripts --e2e "$slow_when_sanitized") ;;
+        tsan) selection=(build/tsan --programs unit stress) ;;
+    esac
+    scripts/checks/ctest_parts.py "$1" "$(shard_of "$2")" "${selection[@]}"
 }
 
-slow() {
-    rm -f build/slow/junit.xml
-    build gate && WALRUS_SIM_SECONDS=$long_simulation_s \
-        ctest_into slow gate -R "$slow_tests|^SimSegments\.WholeNodes" -E "$minio_tests"
+# build_part STEP PRESET
+build_part() {
+    local targets
+    configure "$2" && read -ra targets < <(select_part targets "$1") && build "$2" "${targets[@]}"
 }
 
-upgrade() {
-    local previous
-    build gate walrusd walrus-cli &&
-        previous=$(scripts/build_release.sh "$previous_release") &&
-        WALRUSD_PREVIOUS=$previous ctest_into upgrade gate -R '^e2e\.rolling_upgrade_test$'
+# test_part STEP PRESET
+test_part() {
+    local numbers
+    numbers=$(select_part tests "$1") && run_tests "$1" "$2" -I "0,0,0,$numbers"
 }
 
-java_client() {
-    scripts/setup.sh --with-kafka --without-checks --without-rust && [[ -f build/kafka/pom.xml ]] &&
-        build gate walrus-harness walrus-cli walrusd-mutant &&
-        ctest_into java gate -R '^compare\.java_client$'
+differential() {
+    local brokers
+    install_kafka && build gate walrusd || return
+    for brokers in 1 3; do
+        scripts/diff_kafka.py build/gate/walrus/node/walrusd --brokers "$brokers" --requests 8000 \
+            --seed $((WALRUS_SEED % (1 << 32))) --shrink-seconds 60 || return
+    done
 }
 
-object_store() {
-    scripts/setup.sh --with-minio --without-checks --without-rust &&
-        build gate walrusd walrus-cli walrus-harness &&
-        ctest_into object-store gate -R "$minio_tests" && rm -rf build/object-store/faults &&
-        build/gate/harness/walrus-harness run --quiet --set check.timeout_multiplier=4 \
-            --out build/object-store/faults scenarios/resilience/object-store.toml
-}
-
-sanitized() {
-    prepare sanitized &&
-        ctest_into sanitized dev -L '^e2e$' \
-            -E "^e2e\.(cli_.*|migrate_test|released_test)$|$minio_tests"
-}
-
-threads() {
-    build gate walrus-cli &&
-        prepare threads &&
-        ctest_into threads threads
-}
-
-# Does the part of a step that only needs CPU time.  Repeating it costs next to nothing, so the step
-# does that, and reports any failure in its own log.
+# Does the part of a step that only needs CPU time.
 prepare() {
-    case $1 in
+    case ${1%.*} in
         upgrade) scripts/build_release.sh "$previous_release" ;;
         sanitized) build dev walrus_e2e_programs ;;
         threads) build tsan walrusd ;;
-        clang-tidy) cmake --preset editor && scripts/clang_tidy.py build/editor ;;
+        clang-tidy) configure editor && scripts/clang_tidy.py build/editor ;;
+        headers) configure editor && cmake --build --preset headers ;;
+        dev-programs | dev-scripts) build_part "$1" dev ;;
+        tsan) build_part "$1" tsan ;;
+        dev | fuzz) build "$1" ;;
     esac
 }
 
-# Prepares the steps in their order, and leaves a file with the CPU seconds for each.
+# Prepares the steps in their order, and leaves the log, the result and the CPU seconds of each.
 prepare_all() {
     local name self=$BASHPID before
     chrt --idle --pid 0 "$self" || renice 19 "$self" || true
     for name in "${steps[@]:1}"; do
-        [[ $prepared_steps == *" $name "* ]] || continue
+        [[ $prepared_steps == *" ${name%.*} "* ]] || continue
+        # The first step builds for itself, and two builds must not share a directory.
+        while [[ ! -f $prepared/started ]] && kill -0 $$; do sleep 1; done
         before=$(cpu_seconds "$self")
-        prepare "$name" || true
+        if prepare "$name" >"$prepared/$name.log" 2>&1; then touch "$prepared/$name.ok"; fi
         echo $(($(cpu_seconds "$self") - before)) >"$prepared/$name"
     done
     touch "$prepared/all"
@@ -322,45 +269,104 @@ await_prepared() {
     while [[ ! -f $prepared/$1 && ! -f $prepared/all ]] && kill -0 "$preparer"; do sleep 1; done
 }
 
-run_step() {
-    if [[ $quiet_steps == *" $1 "* ]]; then
-        building await_prepared all
-    elif [[ $prepared_steps == *" $1 "* && $1 != "${steps[0]}" ]]; then
-        building await_prepared "$1"
+# Waits for the background work of a step, prints its log and returns its result.
+finish_preparing() {
+    [[ $prepared_steps == *" ${1%.*} "* ]] || return 0
+    if [[ $1 == "${steps[0]}" ]]; then
+        (prepare "$1")
+    else
+        await_prepared "$1"
+        cat "$prepared/$1.log" && [[ -f $prepared/$1.ok ]]
     fi
-    case $1 in
+}
+
+run_step() {
+    local code=0
+    building finish_preparing "$1" || code=$?
+    touch "$prepared/started"
+    ((code == 0)) || return "$code"
+    # The gray failures have limits on time, and the harness gives no verdict on a busy host.
+    [[ $1 != gray* ]] || building await_prepared all
+    case ${1%.*} in
         layers) scripts/check_layers.py ;;
         tidy) scripts/tidy.py ;;
         lint) scripts/lint.py ;;
-        self-tests) self_tests ;;
+        self-tests) python3 -B -m unittest discover -s scripts -p '*_test.py' ;;
         format) check_format ;;
-        spec) scripts/spec.sh "${spec_options[@]}" ;;
-        java) java_client ;;
-        object-store) object_store ;;
-        clang-tidy) prepare clang-tidy ;;
-        headers) building cmake --workflow --preset headers ;;
-        gate | slow | faults | upgrade | sanitized | threads) "$1" ;;
-        *) preset "$1" ;;
+        gate) build gate && run_tests gate gate -E "$slow_tests|$minio_tests" ;;
+        spec) scripts/spec.sh ;;
+        spec-full) scripts/spec.sh --full ;;
+        slow)
+            build gate && WALRUS_SIM_SECONDS=$long_simulation_s run_tests slow gate \
+                -R "$slow_tests|^SimSegments\.WholeNodes" -E "$java_tests|$minio_tests"
+            ;;
+        faults | rare-faults)
+            run_suite "$1" --jobs 4 "${busy_host[@]}" --set system.0.settings.broker.loops=3
+            ;;
+        java) install_kafka && build gate && run_tests java gate -j 2 -R "$java_tests" ;;
+        object-store)
+            install --with-minio && build gate walrusd walrus-cli walrus-harness &&
+                run_tests "$1" gate -R "$minio_tests" && run_suite "$1" "${busy_host[@]}"
+            ;;
+        upgrade)
+            build gate walrusd walrus-cli && WALRUSD_PREVIOUS=$(prepare upgrade) \
+                run_tests upgrade gate -R '^e2e\.rolling_upgrade_test$'
+            ;;
+        sanitized) run_tests sanitized dev -L '^e2e$' -E "$slow_when_sanitized" ;;
+        threads) build gate walrus-cli && run_tests threads threads ;;
+        clang-tidy | headers) ;;
+        dev | fuzz) run_tests "$1" "$1" ;;
+        dev-programs) test_part "$1" dev ;;
+        dev-scripts) install_kafka && install --with-minio && test_part "$1" dev ;;
+        tsan) test_part "$1" tsan ;;
+        differential) differential ;;
+        scenarios)
+            install_kafka && install --with-minio && run_suite "$1" --jobs 3 "${busy_host[@]}"
+            ;;
+        partitions | mutants) run_suite "$1" --jobs 3 "${busy_host[@]}" ;;
+        gray) run_suite "$1" --jobs 2 --timed ;;
+        gray-full) install_kafka && run_suite "$1" --jobs 2 --timed ;;
+        gray-kafka) install_kafka && run_suite "$1" --timed --limits-may-be-missed ;;
+        *) echo "check.sh: the step '$1' has no command" && return 1 ;;
     esac
 }
 
-# The file lists the steps that --full has passed at this commit.
-progress=/dev/null
-if $resumes && changes=$(git status --porcelain 2>/dev/null) && [[ -z $changes ]]; then
-    progress=$logs/passed-at-$(git rev-parse HEAD)
-    touch "$progress"
-    while read -r name; do add_row "$name" earlier - - - - - -; done <"$progress"
-    mapfile -t steps < <(printf '%s\n' "${steps[@]}" | grep -vxFf "$progress")
+# Succeeds if the files are exactly those of the commit at which this run began.
+is_clean() {
+    [[ $(git rev-parse HEAD 2>/dev/null) == "$commit" && -z $(git status --porcelain) ]]
+}
+
+# The directory has a file for each step that has passed at this commit, in any clone.
+passed_steps=${XDG_CACHE_HOME:-$HOME/.cache}/walrus/passed/$commit
+began_clean=false
+if is_clean; then began_clean=true; fi
+if $resumes && $began_clean; then
+    remaining=()
+    for name in "${steps[@]}"; do
+        if [[ -f $passed_steps/$name ]]; then
+            add_row "$name" earlier - - - - - -
+        else
+            remaining+=("$name")
+        fi
+    done
+    steps=("${remaining[@]}")
 fi
 
+if $lists; then
+    for name in "${steps[@]}"; do echo "$name" ${suites[${name%.*}]:+"${suites[${name%.*}]}"}; done
+    exit 0
+fi
+
+mkdir -p "$logs"
 if ! $setup || step setup scripts/setup.sh; then
     start_preparing
     for name in "${steps[@]}"; do
-        if step "$name" run_step "$name"; then echo "$name" >>"$progress"; fi
+        if $began_clean; then rm -f "$passed_steps/$name"; fi
+        # A scenario without a verdict is no failure, but --full must try its step again.
+        if step "$name" run_step "$name" && $began_clean && is_clean &&
+            ! grep -q '^No verdict: ' "$logs/$name.log"; then
+            mkdir -p "$passed_steps" && touch "$passed_steps/$name"
+        fi
     done
 fi
-
-printf '\n'
-printf '%s\n' "${table[@]}" "total: $SECONDS s" ''
-printf '%d passed, %d failed\n' "$passed" "$failed"
-[[ $failed -eq 0 ]]
+print_results

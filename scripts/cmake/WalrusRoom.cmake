@@ -184,8 +184,8 @@ function(walrus_target target)
                                           $<BUILD_INTERFACE:walrus_sanitize>)
 endfunction()
 
-# walrus_build_paths(target NAME=path...) declares each path as a C string in <build_paths.h>.  A path
-# among the compiler options would keep other clones from finding the target in the compiler cache.
+# walrus_build_paths(target NAME=path...) declares each path as a C string in <build_paths.h>.  With
+# a path among the compiler options, other clones would not find the target in the compiler cache.
 function(walrus_build_paths target)
   set(folder ${CMAKE_CURRENT_BINARY_DIR}/${target}_paths)
   set(header "#pragma once\ninline namespace ${target}_paths {\n")
@@ -203,9 +203,13 @@ function(walrus_build_paths target)
   target_include_directories(${target} PRIVATE ${folder})
 endfunction()
 
+# Lists each GoogleTest program with its label, so that scripts/check.sh can divide them into parts.
+file(WRITE ${PROJECT_BINARY_DIR}/test_programs.txt "")
+
 function(walrus_test program)
   cmake_parse_arguments(TEST "" "LABEL" "SOURCES;DEPS" ${ARGN})
   add_executable(${program} ${TEST_SOURCES})
+  file(APPEND ${PROJECT_BINARY_DIR}/test_programs.txt "${program} ${TEST_LABEL}\n")
   # The target walrus_<label>_programs builds every GoogleTest program with that label.
   if(NOT TARGET walrus_${TEST_LABEL}_programs)
     add_custom_target(walrus_${TEST_LABEL}_programs)

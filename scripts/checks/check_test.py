@@ -1,0 +1,147 @@
+"""Tests what check.sh and .ci/run cover, and how they record and report results."""
+
+import os
+import re
+import shutil
+import subprocess
+import tempfile
+import tomllib
+import unittest
+from pathlib import Path
+
+from checks import ctest_parts
+
+ROOT = Path(__file__).resolve().parents[2]
+
+
+def kinds_in(path):
+    scenario = tomllib.loads(path.read_text())
+    return {fault["kind"] for fault in scenario.get("fault", [])}.union(
+        *(kinds_in(path.parent / name) for name in scenario.get("scenarios", [])))
+
+
+class InClone(unittest.TestCase):
+    """A repository with the real scripts, in which each rule is a script of the test."""
+
+    def setUp(self):
+        self.home = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.clone = self.home / "clone"
+        for folder in ("scripts/checks", ".ci"):
+            shutil.copytree(ROOT / folder, self.clone / folder)
+        shutil.copy(ROOT / "scripts/check.sh", self.clone / "scripts")
+        (self.clone / ".gitignore").write_text("build\n")
+        self.script("scripts/check_layers.py", "test ! -e ../broken")
+        self.script("scripts/tidy.py", "echo the line is too long; false")
+        self.command("git", "init")
+        self.commit()
+
+    def script(self, name, text):
+        (self.clone / name).write_text(f"#!/bin/sh\n{text}\n")
+        (self.clone / name).chmod(0o755)
+
+    def command(self, *words, code=0):
+        date = "2020-01-01T00:00:00Z"
+        done = subprocess.run(words, cwd=self.clone, capture_output=True, text=True, env={
+            "PATH": os.environ["PATH"], "HOME": str(self.home),
+            "GIT_AUTHOR_DATE": date, "GIT_COMMITTER_DATE": date})
+        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
+        return done.stdout
+
+    def commit(self):
+        self.command("git", "add", ".")
+        self.command("git", "-c", "user.name=test", "-c", "user.email=test@localhost", "commit",
+                     "--allow-empty", "-m", "test")
+
+    def steps(self, *words):
+        """Returns the suite of each step, which is empty for a step without one."""
+        lines = self.command(*words, "--list").splitlines()
+        return dict(line.partition(" ")[::2] for line in lines)
+
+    def full(self):
+        return self.steps("scripts/check.sh", "--full")
+
+    def check(self, steps, code=0):
+        return self.command("scripts/check.sh", "--no-setup", "--only", steps, code=code)
+
+
+class Coverage(InClone):
+    def test_every_ci_run_injects_every_kind_of_fault(self):
+        sources = "".join(path.read_text() for path in (ROOT / "harness/scenario").rglob("*.[ch]*"))
+        known = set(re.findall(r'\{FaultKind::k\w+,\s+"([a-z-]+)"', sources))
+        self.assertGreaterEqual(len(known), 34)
+        steps = self.steps("bash", ".ci/run")
+        (this_slice,) = self.steps("scripts/check.sh", "--only", "slice")
+        del steps[this_slice]
+        injected = set().union(*(kinds_in(ROOT / suite) for suite in steps.values() if suite))
+        # The kind "command" runs the user's own command, and compare.command tests it.
+        self.assertEqual(known - injected, {"command"},
+                         "add a scenario to scenarios/suites/rare-faults.toml")
+
+    def test_full_runs_every_suite_and_every_step_of_ci(self):
+        full = self.full()
+        suites = {str(path.relative_to(ROOT)) for path in (ROOT / "scenarios/suites").iterdir()}
+        self.assertEqual(suites - set(full.values()), set())
+        self.assertLess(set(self.steps("bash", ".ci/run")), set(full))
+
+    def test_consecutive_commit_ids_give_ci_every_step_of_full(self):
+        full, seen = set(self.full()), set()
+        for number in range(len(full)):
+            self.script("git", f"echo {number:012x}")
+            seen |= set(self.steps("env", f"PATH={self.clone}:/usr/bin:/bin", "bash", ".ci/run"))
+        self.assertEqual(seen, full)
+
+    def test_the_parts_hold_each_program_once(self):
+        for count in range(12):
+            items = list(range(count))
+            parts = [ctest_parts.contiguous_part(items, part, 4) for part in (1, 2, 3, 4)]
+            self.assertEqual(sum(parts, []), items)
+
+
+class Results(InClone):
+    def test_full_skips_only_the_steps_that_passed_at_this_commit(self):
+        everything = set(self.full())
+        output = self.check("layers,tidy", code=1)
+        self.assertIn("the line is too long", output)
+        self.assertRegex(output, r"WALRUS_SEED=\d+ scripts/check.sh --only tidy")
+        self.assertEqual(everything - set(self.full()), {"layers"})
+        self.commit()
+        self.assertEqual(set(self.full()), everything)
+
+    def test_a_later_failure_cancels_a_pass(self):
+        self.check("layers")
+        (self.home / "broken").touch()
+        self.check("layers", code=1)
+        self.assertIn("layers", self.full())
+
+    def test_a_pass_with_uncommitted_changes_is_not_recorded(self):
+        self.script("scripts/tidy.py", "true")
+        self.check("tidy")
+        self.command("git", "checkout", ".")
+        self.assertIn("tidy", self.full())
+
+    def test_a_failure_in_the_background_fails_its_step(self):
+        self.script("scripts/build_release.sh", "echo the release does not compile; false")
+        for steps in ("layers,upgrade", "upgrade,layers"):
+            output = self.check(steps, code=1)
+            self.assertIn("the release does not compile", output)
+            self.assertRegex(output, r"(?m)^upgrade +FAILED")
+
+    def suite(self, rows, harness_code, *options, code):
+        self.script("harness", f"printf '{rows}'; exit {harness_code}")
+        return self.command("scripts/checks/suite.py", "./harness", "s.toml", "--out=out", *options,
+                            code=code)
+
+    def test_a_failed_scenario_comes_with_its_command(self):
+        output = self.suite(r"scenario exit code\na 0\nb 20\nc skipped\n", 20, code=1)
+        self.assertIn("To repeat it: ./harness run s.toml --scenario=b", output)
+        self.assertIn("Scenarios: 1 passed, 1 failed, 1 skipped", output)
+
+    def test_a_suite_fails_if_the_harness_crashes_or_checks_nothing(self):
+        self.suite(r"scenario exit code\na 0\n", 139, code=1)
+        self.suite(r"scenario exit code\na skipped\n", 11, code=1)
+
+    def test_only_a_busy_host_excuses_a_timed_scenario(self):
+        rows = r"\nscenario exit code\na 0\nb 11\n"
+        self.assertIn("No verdict: ", self.suite("b: inconclusive" + rows, 11, "--timed", code=0))
+        self.suite("b: inconclusive" + rows, 11, code=1)
+        self.suite("b: invalid" + rows, 11, "--timed", code=1)

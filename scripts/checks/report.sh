@@ -1,0 +1,111 @@
+# shellcheck shell=bash
+# Runs one step of scripts/check.sh into its log, and keeps the table of results.
+
+logs=build/check
+# Has a file for each step that was built in the background, with the CPU seconds that it took.
+prepared=$logs/prepared
+table=()
+add_row() { table+=("$(printf '%-15s %-7s %8s %8s %8s %7s %7s %8s' "$@")"); }
+add_row step result "build s" "test s" "CPU s" passed failed skipped
+passed=0
+failed=0
+total_cpu_s=0
+
+# Prints how far a step is, from the last counter of Ninja or CTest in its log.
+progress_of() {
+    awk -F'[][/ ]+' '
+        /^\[[0-9]+\/[0-9]+\] / { state = "building, " $2 " of " $3 }
+        /^ *[0-9]+\/[0-9]+ Test / { sub(/^ +/, ""); state = "testing, " $1 " of " $2 }
+        /^report: / { state = ++runs " runs done" }
+        END { print state ? state : "running" }' "$1"
+}
+
+# show_progress LOG: updates one line on a terminal, or else prints a line every minute.  It polls
+# the log, because a pipe would stay open for as long as any process that a test left behind.
+show_progress() {
+    local next=$((SECONDS + 60))
+    while sleep 1 >/dev/null 2>&1 && kill -0 $$ 2>/dev/null; do
+        if [[ -t 1 ]]; then
+            printf '\r\033[K   %s (at %d s; log in %s)' "$(progress_of "$1")" "$SECONDS" "$1"
+        elif ((SECONDS >= next)); then
+            printf '   %s (at %d s)\n' "$(progress_of "$1")" "$SECONDS"
+            next=$((SECONDS + 60))
+        fi
+    done
+}
+
+# Prints the CPU seconds of the ended children of the process $1.
+cpu_seconds() { awk -v hz="$(getconf CLK_TCK)" '{ print int(($16 + $17) / hz) }' "/proc/$1/stat"; }
+
+# step NAME COMMAND...: runs it into its log, shows the log when it fails, and goes on.
+step() {
+    local name=$1 begin=$SECONDS result=ok
+    local log=$logs/$name.log cpu_s
+    shift
+    cpu_s=$(cpu_seconds $$)
+    step_build_s=0
+    step_passed=0
+    step_failed=0
+    step_skipped=0
+    printf -- '-- %-15s (at %d s)\n' "$name" "$SECONDS"
+    rm -f "build/$name/junit.xml"
+    show_progress "$log" &
+    local reporter=$!
+    "$@" >"$log" 2>&1 || result=FAILED
+    kill "$reporter" 2>/dev/null || true
+    if [[ -t 1 ]]; then printf '\r\033[K'; fi
+    if [[ $result == FAILED ]]; then
+        # Without the lines that say what went well.
+        grep -vE '^\[[0-9]+/[0-9]+\] |^ +Start +[0-9]+: | +Passed +[0-9.]+ sec$' "$log" |
+            grep -vE '\*\*\*Skipped|\(Skipped\)$| \.\.\. ok$|^\[(=+|-+| RUN +| +OK )\]|^$' |
+            sed -E '/^[^ ]* \/ [^ ]*: passed$/,/^report: /d; s/\.{4,}/ /' | tail -n 300
+        [[ $name == setup ]] ||
+            echo "To repeat this step: WALRUS_SEED=${WALRUS_SEED:-1} scripts/check.sh --only $name"
+    fi
+    count_tests "$name" "$log"
+    [[ $result == ok || $step_failed -gt 0 ]] || step_failed=1
+    passed=$((passed + step_passed))
+    failed=$((failed + step_failed))
+    cpu_s=$(($(cpu_seconds $$) - cpu_s + $(cat "$prepared/$name" 2>/dev/null || echo 0)))
+    total_cpu_s=$((total_cpu_s + cpu_s))
+    add_row "$name" "$result" "$step_build_s" $((SECONDS - begin - step_build_s)) "$cpu_s" \
+        "$step_passed" "$step_failed" "$step_skipped"
+    [[ $result == ok ]]
+}
+
+# Sets step_passed, step_failed and step_skipped from what the step left behind.
+count_tests() {
+    local junit=build/$1/junit.xml ran good bad skipped
+    if [[ -f $junit ]]; then
+        step_failed=$(junit_number failures "$junit")
+        step_skipped=$(($(junit_number skipped "$junit") + $(junit_number disabled "$junit")))
+        step_passed=$(($(junit_number tests "$junit") - step_failed - step_skipped))
+    elif ran=$(sed -n 's/^Ran \([0-9]*\) test.*/\1/p' "$2") && [[ -n $ran ]]; then
+        # "FAILED (failures=1, errors=2)"
+        step_failed=$(awk -F'[=,)]' '/^FAILED/ { n = $2 + $4 } END { print n + 0 }' "$2")
+        step_passed=$((ran - step_failed))
+    fi
+    if read -r _ good _ bad _ skipped _ < <(grep '^Scenarios: [0-9]* passed' "$2"); then
+        step_passed=$((step_passed + good))
+        step_failed=$((step_failed + bad))
+        step_skipped=$((step_skipped + skipped))
+    fi
+}
+
+junit_number() { sed -n "0,/$1=\"/s/.*$1=\"\([0-9]*\)\".*/\1/p" "$2"; }
+
+# building COMMAND...: runs it, and counts its time as the step's build time.
+building() {
+    local begin=$SECONDS code=0
+    "$@" || code=$?
+    step_build_s=$((${step_build_s:-0} + SECONDS - begin))
+    return "$code"
+}
+
+# Prints the table and the closing line, and fails if anything failed.
+print_results() {
+    printf '\n'
+    printf '%s\n' "${table[@]}" "total: $SECONDS s, and $total_cpu_s s of CPU time" ''
+    printf '%d passed, %d failed\n' "$passed" "$failed"
+    [[ $failed -eq 0 ]]
+}

@@ -1,0 +1,83 @@
+#!/usr/bin/env python3
+"""Runs a suite of fault scenarios for scripts/check.sh, and counts its results."""
+
+import argparse
+import re
+import shlex
+import subprocess
+import sys
+from pathlib import Path
+
+PASSED, NO_VERDICT, LIVENESS_VIOLATION, SKIPPED = "0", "11", "21", "skipped"
+
+
+def exit_codes(output: str) -> dict[str, str]:
+    """Returns the exit code of each scenario in the list that ends the output of a suite."""
+    parts = re.split(r"(?m)^ *scenario +exit code$", output)
+    return dict(re.findall(r"(?m)^ *(\S+) +(\d+|skipped)$", parts[-1])) if parts[1:] else {}
+
+
+def run(command: list[str]) -> tuple[dict[str, str], str]:
+    """Returns the exit codes and the output.  The empty name stands for the whole command."""
+    lines = []
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, errors="replace") as harness:
+        for line in harness.stdout or ():
+            print(line, end="", flush=True)
+            lines.append(line)
+    output = "".join(lines)
+    codes = exit_codes(output)
+    explained = {NO_VERDICT if code == SKIPPED else code for code in codes.values()}
+    if not codes or str(harness.returncode) not in explained | {PASSED}:
+        codes[""] = str(harness.returncode)
+    return codes, output
+
+
+def parse_arguments() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(description=__doc__)
+    add = parser.add_argument
+    add("harness", help="the program walrus-harness")
+    add("suite", help="the file of a suite or of one scenario")
+    add("--out", type=Path, required=True, help="directory for the bundles")
+    add("--jobs", default="1", help="number of scenarios that run at a time (default: 1)")
+    add("--shard", metavar="K/N", help="run only the Kth of N parts")
+    add("--set", action="append", default=[], metavar="KEY=VALUE", help="override a value")
+    add("--timed", action="store_true",
+        help="the limits need a quiet host: repeat a scenario without a verdict alone, and count "
+             "it as skipped if the host is still busy")
+    add("--limits-may-be-missed", action="store_true",
+        help="accept liveness violations, for a system that does not promise the limits")
+    return parser.parse_args()
+
+
+def main() -> int:
+    options = parse_arguments()
+    command = [options.harness, "run", options.suite, *(f"--set={item}" for item in options.set)]
+    codes, _ = run([*command, "--quiet", f"--out={options.out}", f"--jobs={options.jobs}",
+                    *([f"--shard={options.shard}"] if options.shard else [])])
+    accepted = {PASSED, LIVENESS_VIOLATION} if options.limits_may_be_missed else {PASSED}
+    passed, skipped, failures = 0, [], []
+    for number, (name, code) in enumerate(codes.items()):
+        alone = [*command, f"--scenario={name}"] if name else command
+        if code == NO_VERDICT and options.timed and name:
+            again, output = run([*alone, "--quiet", f"--out={options.out}/again-{number}"])
+            code = again.get("") or again[name]
+            # An invalid run has the same exit code, and is a failure on any host.
+            if code == NO_VERDICT and ": inconclusive" in output and ": invalid" not in output:
+                code = SKIPPED
+        if code in accepted:
+            passed += 1
+        elif code == SKIPPED:
+            skipped.append(name)
+        else:
+            failures.append(f"{name or options.suite} ended with exit code {code}. "
+                            f"To repeat it: {shlex.join(alone)}")
+    for failure in failures:
+        print(failure)
+    if skipped:
+        print(f"No verdict: this host cannot run or was too busy for {', '.join(skipped)}")
+    print(f"Scenarios: {passed} passed, {len(failures)} failed, {len(skipped)} skipped")
+    return 1 if failures or not passed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
