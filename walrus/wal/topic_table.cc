@@ -181,6 +181,8 @@ void TopicTable::use_catalog() {
     if (std::exchange(uses_catalog_, true)) return;
     catalog_from_ = file_;
     if (catalog_ == nullptr) return;
+    // The catalog must know the highest id so far, also if that topic is already deleted.
+    if (next_id_ > 1 && !by_id_.contains(next_id_ - 1)) changes().deleted.push_back(next_id_ - 1);
     for (const auto& [id, topic] : by_id_) {
         topic->chain = {.file = file_};
         changes().created.push_back({.id = id,

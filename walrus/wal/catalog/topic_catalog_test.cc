@@ -227,6 +227,22 @@ TEST_F(TopicCatalogTest, NoIdIsUsedAgainIfACrashRemovesTheSnapshotAfterTheCatalo
     EXPECT_EQ(log_.wal().topics().size(), 1'509U);
 }
 
+TEST_F(TopicCatalogTest, TheCatalogKnowsTheIdOfATopicThatWasDeletedBeforeItsFirstFile) {
+    use_catalog();
+    ASSERT_NO_FATAL_FAILURE(add_topics(0, 2));
+    const std::string last = "small1";
+    ASSERT_TRUE(delete_topics(log_.wal(), {&last, 1}));
+    const std::string filler(3'000, 'x');
+    for (int i = 0; i < 100; ++i)
+        ASSERT_TRUE(log_.wal().append("small0", as_bytes(filler)) && log_.wal().run_retention());
+    ASSERT_TRUE(log_.wal().close());
+    TopicCatalog catalog(log_.env(), std::string(TestLog::kShard));
+    ASSERT_TRUE(catalog.load(true));
+    ASSERT_GT(catalog.first_file(), 0U);
+    EXPECT_EQ(catalog.size(), 1U);
+    EXPECT_EQ(catalog.highest_id(), 2U);
+}
+
 TEST_F(TopicCatalogTest, ARewrittenCatalogKeepsTheHighestIdOfADeletedTopic) {
     use_catalog();
     ASSERT_NO_FATAL_FAILURE(add_topics(0, 2));
