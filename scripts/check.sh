@@ -216,6 +216,18 @@ test_part() {
     numbers=$(select_part tests "$1") && run_tests "$1" "$2" -I "0,0,0,$numbers"
 }
 
+# The long simulation takes the CPU time that the other tests leave.  Ctrl-C reaches it through env.
+slow() {
+    local simulation code=0
+    build gate || return
+    WALRUS_SIM_SECONDS=$long_simulation_s env --default-signal=INT nice -n 19 \
+        timeout --foreground $((10 * long_simulation_s + 60)) \
+        build/gate/walrus/simulator/walrus_sim_segments_test --gtest_filter='*UnderEveryFault' &
+    simulation=$!
+    run_tests slow gate -j 4 -R "$slow_tests" -E "$java_tests|$minio_tests" || code=$?
+    wait "$simulation" && return "$code"
+}
+
 differential() {
     local brokers
     install_kafka && build gate walrusd || return
@@ -296,10 +308,7 @@ run_step() {
         gate) build gate && run_tests gate gate -E "$slow_tests|$minio_tests" ;;
         spec) scripts/spec.sh ;;
         spec-full) scripts/spec.sh --full ;;
-        slow)
-            build gate && WALRUS_SIM_SECONDS=$long_simulation_s run_tests slow gate \
-                -R "$slow_tests|^SimSegments\.WholeNodes" -E "$java_tests|$minio_tests"
-            ;;
+        slow) slow ;;
         faults | rare-faults)
             run_suite "$1" --jobs 4 "${busy_host[@]}" --set system.0.settings.broker.loops=3
             ;;

@@ -1,7 +1,7 @@
 // Random faults against whole nodes: Raft, segments and their disks, with clients; seeds replay.
 //
 //   WALRUS_SEED=n            the first seed (check.sh sets it); else 1, and a fresh one in Soak
-//   WALRUS_SIM_SEEDS=n       so many seeds at most; WALRUS_SIM_SECONDS=n: no new one after that
+//   WALRUS_SIM_SEEDS=n       so many seeds at most; WALRUS_SIM_SECONDS=n: so much CPU time
 //   WALRUS_SIM_FAULTS=a,b    only these faults of the schedule
 //   WALRUS_SIM_SOAK          the test Soak runs without end (scripts/soak.sh)
 #include <gtest/gtest.h>
@@ -9,6 +9,8 @@
 #include <algorithm>
 #include <cinttypes>
 #include <cstdio>
+#include <ctime>
+#include <utility>
 
 #include "walrus/base/clock.h"
 #include "walrus/simulator/segment_load.h"
@@ -105,13 +107,15 @@ TEST(SimSegments, WholeNodesKeepTheirPromisesUnderEveryFault) {
     // A gate says the same of the same commit.
     const std::uint64_t first = test_number("WALRUS_SEED", 1);
     const std::uint64_t most = test_number("WALRUS_SIM_SEEDS", 2'000);
-    const std::uint64_t limit_ns = test_number("WALRUS_SIM_SECONDS", 60) * 1'000'000'000;
+    // The budget is CPU time, so that a busy machine runs as many seeds as an idle one.
+    const std::uint64_t limit_s = test_number("WALRUS_SIM_SECONDS", 60);
+    const std::clock_t began_cpu = std::clock();
     Clock& clock = system_clock();
     const std::uint64_t began_ns = clock.monotonic_ns();
     Totals totals;
     for (std::uint64_t i = 0; i < most; ++i) {
         if (!run_seed(first + i, totals)) break;
-        if (clock.monotonic_ns() - began_ns > limit_ns) break;
+        if (std::cmp_greater_equal((std::clock() - began_cpu) / CLOCKS_PER_SEC, limit_s)) break;
     }
     print(totals, first, clock.monotonic_ns() - began_ns);
 }

@@ -106,6 +106,9 @@ protected:
         return false;
     }
 
+    std::uint64_t cpu_s() const {
+        return static_cast<std::uint64_t>((std::clock() - began_cpu_) / CLOCKS_PER_SEC);
+    }
     std::uint64_t elapsed_s() const {
         return (system_clock().monotonic_ns() - began_ns_) / testing::kSecondNs;
     }
@@ -138,7 +141,7 @@ TEST_F(SimBroker, BrokersKeepTheirInvariantsUnderEveryFault) {
         test_switch("WALRUS_SIM_SEEDS")
             ? test_number("WALRUS_SIM_SECONDS", UINT64_MAX)
             : std::min<std::uint64_t>(test_number("WALRUS_SIM_SECONDS", 12), 12);
-    while (run_seed(first + seeds()) && seeds() < max_seeds && elapsed_s() < max_s) continue;
+    while (run_seed(first + seeds()) && seeds() < max_seeds && cpu_s() < max_s) continue;
     print_progress(first);
     for (const auto& [event, count] : counts()) fmt::print("{:>10} {}\n", count, event);
 }

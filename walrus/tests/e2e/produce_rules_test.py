@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Timestamp limits, LogAppendTime, segment rollovers and the announced Kafka version."""
 
+import json
 import struct
 import time
 
@@ -68,16 +69,22 @@ class ProduceRules:
             stored = fetch_batches(client, topic, 0, wait_ms=30_000)[0]
             self.assertEqual(first, (0, 0, stored.max_timestamp))
 
+    def sealed_segments(self, topic: str) -> int:
+        segments = json.loads(self.servers[0].get("/v1/segments"))["segments"]
+        return sum(each["topic"] == topic and each["state"] == "sealed" for each in segments)
+
     def test_a_rollover_is_invisible_to_list_offsets_and_sequence_checks(self) -> None:
         topic = self.topic(segment_ms="1")
         with self.wire(topic) as client:
             for sequence in range(5):
                 batch = batch_at([now()], producer=(7, 0, sequence))
                 self.assertEqual(append(client, topic, batch)[:2], (0, sequence))
-                # The segment is rolled at one of the next ticks, which are 50 ms apart.
-                end = time.monotonic() + 0.2
-                while time.monotonic() < end:
-                    self.assertEqual(list_offset(client, topic, LATEST), (0, sequence + 1))
+                deadline, is_rolled = time.monotonic() + 60, False
+                while not is_rolled:
+                    self.assertLess(time.monotonic(), deadline, "the segment was not rolled")
+                    is_rolled = self.sealed_segments(topic) > sequence
+                    for _ in range(20):
+                        self.assertEqual(list_offset(client, topic, LATEST), (0, sequence + 1))
             skipping = batch_at([now()], producer=(7, 0, 9))
             self.assertEqual(append(client, topic, skipping)[0], OUT_OF_ORDER_SEQUENCE)
 
