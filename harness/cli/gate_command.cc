@@ -41,7 +41,8 @@ To accept a regression, add this line to a commit message: Perf-Accept: ROW PERC
 To accept the removal of a benchmark, add this line: Perf-Accept: ROW removed REASON
 
 Exit codes: 0 no row regressed, 10 regression, 11 a row is inconclusive or was not measured,
-1 the new build fails or lacks a benchmark, 22 nothing could be measured.)";
+1 the new build fails or lacks a benchmark, 13 an expectation was missed,
+22 nothing could be measured.)";
 
 constexpr const char* kUsualScenario = "scenarios/gate.toml";
 
@@ -63,6 +64,7 @@ ExitCode code_of(const GateResult& result) {
         case GateEnd::kPassed: return ExitCode::kOk;
         case GateEnd::kRegressed: return ExitCode::kRegression;
         case GateEnd::kInconclusive: return ExitCode::kInconclusive;
+        case GateEnd::kExpectationMissed: return ExitCode::kExpectationMissed;
         case GateEnd::kFailed: return ExitCode::kFailure;
         case GateEnd::kNothing: return ExitCode::kSetupFailed;
         case GateEnd::kInterrupted: return static_cast<ExitCode>(128 + noted_signal());
@@ -79,6 +81,7 @@ struct GateCommand::Arguments {
     std::vector<Override> overrides;
     BuildOptions build{.repository = ".", .cache = "build/gate-cache", .command = ""};
     std::string bar = "5%";
+    std::string tail_bar = {};
     std::string budget;
     std::string only;
     std::vector<std::string> commands;
@@ -147,6 +150,13 @@ Status GateCommand::Arguments::finish() {
         return Error{Errc::kInvalidArgument,
                      "--bar: \"" + bar + "\" is not a percentage (example: 5%)"};
     }
+    options.tail_bar = tail_bar.empty() ? std::max(options.tail_bar, options.rules.first.bar)
+                                        : parse_share(tail_bar);
+    if (options.tail_bar == 0) {
+        return Error{Errc::kInvalidArgument,
+                     fmt::format("--tail-bar: \"{}\" is not a percentage below 100 (example: 25%)",
+                                 tail_bar)};
+    }
     if (!budget.empty()) {
         const auto parsed = parse_duration_ns(budget);
         if (!parsed) return Error{Errc::kInvalidArgument, "--budget: " + parsed.error().message};
@@ -200,7 +210,11 @@ GateCommand::GateCommand(CLI::App& app, std::string command_line)
         ->needs(run);
     gate->add_option("--set", a.overrides, "Override one scenario value, as key=value")
         ->allow_extra_args(false);
-    gate->add_option("--bar", a.bar, "Regression threshold, as a percentage (default: 5%)");
+    gate->add_option("--bar,--threshold", a.bar,
+                     "Regression threshold, as a percentage (default: 5%)");
+    gate->add_option("--tail-bar,--tail-threshold", a.tail_bar,
+                     "Regression threshold for p99 and mean latencies, as a loss of speed. 50% "
+                     "allows twice the latency (default: 25%, or --bar if that is larger)");
     gate->add_option("--budget", a.budget, "Maximum time for measuring (default: 18m)");
     gate->add_option("--only", a.only,
                      "Run one stage only: counts (instructions, system calls and other costs per "

@@ -9,13 +9,14 @@ walrus_room(harness_gate COLD
   HEADERS accept.h build.h calibration.h counts.h decision.h gate_result.h gate_row.h gate_run.h
           meter.h session.h side.h command/benchmark_output.h command/command_meter.h
           command/command_gate.h command/benchmark_figure.h command/benchmark_selection.h
+          reading.h gated_limit.h
   SOURCES accept.cc build.cc calibration.cc calibration_file.cc counter.cc counts.cc decision.cc
           engine_program.cc gate_result.cc gate_row.cc gate_run.cc gate_text.cc gate_words.cc
           meter.cc session.cc side.cc signed_rank.cc command/benchmark_output.cc
           command/command_gate.cc command/command_meter.cc command/benchmark_presence.cc
           command/embedded_json.cc command/benchmark_figure.cc command/benchmark_selection.cc
           command/tool_results.cc
-          ${CMAKE_CURRENT_BINARY_DIR}/engine_load.cc
+          ${CMAKE_CURRENT_BINARY_DIR}/engine_load.cc reading.cc gated_limit.cc
   DEPS         walrus::base walrus::harness_driver walrus::harness_runner walrus::harness_scenario
                nlohmann_json::nlohmann_json
   PRIVATE_DEPS fmt::fmt walrus::harness_metrics walrus::harness_report
@@ -31,6 +32,7 @@ walrus_room(harness_gate COLD
 if(WALRUS_BUILD_TESTS AND NOT WALRUS_SANITIZE AND TARGET walrus::wal)
   walrus_harness_script_test(harness.gate gate_test.py $<TARGET_FILE:walrus-engine-load>
                              ${PROJECT_SOURCE_DIR})
+  walrus_harness_script_test(harness.gate_pauses gate_pauses_test.py)
   walrus_harness_script_test(harness.command_gate command/command_gate_test.py)
   walrus_harness_script_test(harness.gate_tools command/gate_tools_test.py
                              ${PROJECT_BINARY_DIR}/criterion)

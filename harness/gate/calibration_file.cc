@@ -50,7 +50,8 @@ std::string workload_key(const GateRow& row) {
                                      {"row_settings", mask_secrets(row.row.settings)},
                                      {"measure", measure_name(row.row.measure)},
                                      {"durability", durability_name(row.row.durability)},
-                                     {"workload", row.row.workload}};
+                                     {"workload", row.row.workload},
+                                     {"method", "totals of a pair"}};
     return row.id + "-" + sha256_hex(identity.dump()).substr(0, 12);
 }
 

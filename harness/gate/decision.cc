@@ -79,6 +79,19 @@ Decision decide_at_end(const std::vector<double>& log_ratios, const DecisionRule
     return look_at(log_ratios, rules, true);
 }
 
+double loss_over_all_pairs(std::vector<double> log_ratios) {
+    if (log_ratios.size() < 2) return 0;
+    log_ratios.erase(std::ranges::min_element(log_ratios));
+    // The faster build of each pair takes one unit of time.
+    double base_time = 0;
+    double head_time = 0;
+    for (const double log_ratio : log_ratios) {
+        base_time += std::exp(std::max(0.0, log_ratio));
+        head_time += std::exp(std::max(0.0, -log_ratio));
+    }
+    return 1 - base_time / head_time;
+}
+
 Change change_of(const std::vector<double>& log_ratios, const DecisionRules& rules) {
     if (log_ratios.empty()) return {.low = -1, .high = HUGE_VAL};
     const SignedRank pairs(log_ratios);

@@ -59,6 +59,9 @@ Decision decide(const std::vector<double>& log_ratios, const DecisionRules& rule
 // No more pairs will come: the last look is at those that there are, when they are enough for one.
 // Their number must not depend on what they say.
 Decision decide_at_end(const std::vector<double>& log_ratios, const DecisionRules& rules);
+// Returns the head's loss over the time of all pairs except its worst, as a share.  It shows the
+// pauses that occur in too few pairs to move their median.  One slow pair may be the host's fault.
+double loss_over_all_pairs(std::vector<double> log_ratios);
 // Same pairs, same answer.
 Change change_of(const std::vector<double>& log_ratios, const DecisionRules& rules);
 

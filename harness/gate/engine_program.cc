@@ -50,6 +50,11 @@ Status engine_takes(const Row& row) {
                  "other workloads use driver = \"walrusd\""};
 }
 
+bool engine_times_appends(const Row& row) {
+    return row.workload.load != Load::kClosed || row.durability >= Durability::kDisk ||
+           !row.expect.empty();
+}
+
 Result<EngineProgram> EngineProgram::start(const EngineOrder& order) {
     const auto open = open_order(order);
     if (!open) return open.error();
@@ -75,7 +80,15 @@ Result<Appended> EngineProgram::appended(const std::string& order, std::uint64_t
     if (!line) return line.error();
     Appended appended;
     std::string word;
-    std::istringstream(*line) >> word >> appended.records >> appended.ns >> appended.median_ns;
+    std::istringstream words(*line);
+    std::uint64_t median_ns = 0;
+    std::string marker;
+    words >> word >> appended.records >> appended.ns >> median_ns >> marker;
+    appended.has_only_median = marker != "all";
+    if (appended.has_only_median && median_ns > 0) appended.latency_ns.record(median_ns);
+    for (std::uint64_t ns = 0, count = 0; words >> ns >> count;) {
+        for (; count > 0; --count) appended.latency_ns.record(ns);
+    }
     if (word == "done" && appended.ns > 0) return appended;
     return Error{Errc::kIo, "walrus-engine-load responded with \"" + *line + "\""};
 }
@@ -84,15 +97,17 @@ Result<Appended> EngineProgram::append(std::uint64_t records, std::uint64_t payl
     return appended(fmt::format("append {} {}", records, payload_bytes), kEnginePatienceMs);
 }
 
-Result<Appended> EngineProgram::load(const Workload& workload, std::uint32_t slower_percent) {
+Result<Appended> EngineProgram::load(const Row& row, std::uint64_t duration_ns,
+                                     std::uint32_t slower_percent) {
+    const Workload& workload = row.workload;
     return appended(
         fmt::format("load {} writers={} batch={} payload_bytes={} payload_bytes_max={} topics={} "
-                    "outstanding={} rate_per_s={} warmup_ns={} duration_ns={} slower_percent={}",
+                    "outstanding={} rate_per_s={} timed={:d} duration_ns={} slower_percent={}",
                     load_name(workload.load), workload.writers, workload.batch,
                     workload.payload_bytes, workload.payload_bytes_max, workload.topics,
-                    workload.outstanding, workload.rate_per_s, workload.warmup_ns,
-                    workload.duration_ns, slower_percent),
-        kEnginePatienceMs + (workload.warmup_ns + workload.duration_ns) / 1'000'000);
+                    workload.outstanding, workload.rate_per_s, engine_times_appends(row),
+                    duration_ns, slower_percent),
+        kEnginePatienceMs + duration_ns / 1'000'000);
 }
 
 }  // namespace walrus::harness

@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "harness/metrics/histogram.h"
 #include "harness/runner/child_process.h"
 #include "harness/scenario/scenario.h"
 #include "walrus/base/result.h"
@@ -16,7 +17,9 @@ namespace walrus::harness {
 struct Appended {
     std::uint64_t records = 0;  // Acknowledged within the time; there may be none.
     std::uint64_t ns = 0;
-    std::uint64_t median_ns = 0;  // Of an open load: from the moment a record was due.
+    Histogram latency_ns = {};
+    // The program is from an older release, so `latency_ns` holds at most the median.
+    bool has_only_median = false;
 };
 
 struct EngineOrder {
@@ -30,6 +33,10 @@ struct EngineOrder {
 // kUnsupported: the row asks for what only a driver in the harness can do; says what works.
 Status engine_takes(const Row& row);
 
+// Returns true if the program measures the latency of the row's appends.  A closed load without
+// syncs is timed only for the sake of `expect`, because reading the clock would slow it down.
+bool engine_times_appends(const Row& row);
+
 // Used by one thread; killed with its destructor.
 class EngineProgram {
 public:
@@ -40,7 +47,7 @@ public:
     // One record after the other.
     Result<Appended> append(std::uint64_t records, std::uint64_t payload_bytes);
     // `slower_percent`: a deliberate delay, by which each append takes longer.
-    Result<Appended> load(const Workload& workload, std::uint32_t slower_percent);
+    Result<Appended> load(const Row& row, std::uint64_t duration_ns, std::uint32_t slower_percent);
 
 private:
     explicit EngineProgram(ChildProcess child) : child_(std::move(child)) {}

@@ -50,6 +50,15 @@ nlohmann::json json_of(const GatedRow& row) {
                          {"disturbance", pair.disturbance},
                          {"retaken", pair.retaken}});
     }
+    nlohmann::json limits = nlohmann::json::array();
+    for (const GatedLimit& limit : row.limits) {
+        limits.push_back({{"expectation", limit.expectation},
+                          {"verdict", limit.verdict_text()},
+                          {"pairs", limit.pairs},
+                          {"base_misses", limit.base_misses},
+                          {"head_misses", limit.head_misses},
+                          {"last_miss", limit.last_miss}});
+    }
     const Change& change = row.outcome.change;
     return {{"id", row.id},
             {"name", row.name},
@@ -68,6 +77,7 @@ nlohmann::json json_of(const GatedRow& row) {
               {"high", number_or_null(change.high)},
               {"sees_loss", change.sees_loss},
               {"pairs", change.pairs}}},
+            {"expectations", limits},
             {"pairs", pairs}};
 }
 
@@ -95,6 +105,7 @@ std::string_view end_name(GateEnd end) {
         case GateEnd::kPassed: return "passed";
         case GateEnd::kRegressed: return "regressed";
         case GateEnd::kInconclusive: return "inconclusive";
+        case GateEnd::kExpectationMissed: return "expectation missed";
         case GateEnd::kFailed: return "failed";
         case GateEnd::kNothing: return "nothing was measured";
         case GateEnd::kInterrupted: return "interrupted";
@@ -140,9 +151,10 @@ GateEnd GateResult::end() const {
     if (all.regressed > 0 && !calibrates) return GateEnd::kRegressed;
     if (all.failed > 0) return GateEnd::kFailed;
     if (interrupted) return GateEnd::kInterrupted;
+    if (all.missed_limits > 0) return GateEnd::kExpectationMissed;
     if (all.unchanged + all.improved + all.inconclusive + all.regressed == 0)
         return GateEnd::kNothing;
-    const int undecided = calibrates ? 0 : all.inconclusive;
+    const int undecided = calibrates ? 0 : all.inconclusive + all.inconclusive_limits;
     return undecided + all.left_out > 0 || has_doubts ? GateEnd::kInconclusive : GateEnd::kPassed;
 }
 
@@ -183,6 +195,11 @@ std::string gate_junit(const GateResult& result) {
             : unknown ? "skipped"
                       : "",
             fmt::format("{} {}", change_text(row), verdict_of(row)));
+        for (const GatedLimit& limit : row.limits) {
+            const char* unmet = limit.verdict() == LimitVerdict::kMissed ? "failure" : "skipped";
+            add(fmt::format("{}: {}", row.name, limit.expectation),
+                limit.verdict() == LimitVerdict::kMet ? "" : unmet, limit.text());
+        }
     }
     for (const CountedProgram& program : result.programs) {
         if (!program.left_out.empty()) add(program.name, "skipped", program.left_out);

@@ -12,6 +12,7 @@
 #include "harness/gate/build.h"
 #include "harness/gate/calibration.h"
 #include "harness/gate/counts.h"
+#include "harness/gate/gated_limit.h"
 #include "harness/gate/session.h"
 
 namespace walrus::harness {
@@ -24,7 +25,7 @@ struct MeasuredPair {
     std::uint32_t index = 0;
     bool head_first = false;
     double ratio = 0;  // Head by base, of figures of which more is better.
-    double base = 0;   // From paired_figures() of the turns, so that head / base is `ratio`.
+    double base = 0;   // Over all turns.  head / base is `ratio`.
     double head = 0;
     std::string base_shown;
     std::string head_shown;
@@ -71,6 +72,8 @@ struct GatedRow {
     std::vector<MeasuredPair> pairs = {};
     bool required = true;   // If it is false, the gate can pass although the row was left out.
     bool vanished = false;  // The row failed because only the base has the benchmark.
+    bool is_tail = false;   // The row compares a p99 or a mean latency of another row.
+    std::vector<GatedLimit> limits = {};
 };
 
 // Sets the row's threshold to `bar`, or to the accepted regression if that is larger.  Both limit
@@ -104,6 +107,7 @@ enum class GateEnd {
     kFailed,        // The head did not do its work in some row.
     kNothing,       // Nothing could be measured.
     kInterrupted,
+    kExpectationMissed,
 };
 
 struct GateResult {

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <string_view>
 
+#include "harness/scenario/expectation.h"
+
 namespace walrus::harness {
 namespace {
 
@@ -10,8 +12,6 @@ constexpr std::string_view kSide = "{side}";
 constexpr std::uint64_t kLeastTurnNs = 100'000'000;
 // A Kafka workload has client buffers and fetches that take longer to fill than one append.
 constexpr std::uint64_t kMinStreamTurnNs = 400'000'000;
-constexpr std::uint64_t kWarmAgainNs = 10'000'000;
-constexpr std::uint64_t kStreamWarmAgainNs = 100'000'000;
 constexpr std::uint64_t kMostTurns = 16;
 
 void put_in(std::string& value, const std::string& place) {
@@ -19,6 +19,13 @@ void put_in(std::string& value, const std::string& place) {
          at += place.size()) {
         value.replace(at, kSide.size(), place);
     }
+}
+
+// Returns true for a limit on a rate or on the lag, both of which the rests between turns distort.
+bool needs_continuous_load(const std::string& limit) {
+    using enum ExpectedMetric;
+    const ExpectedMetric metric = parse_expectation(limit).value_or(Expectation{}).metric;
+    return metric == kRecordsPerSecond || metric == kBytesPerSecond || metric == kLag;
 }
 
 Error lacks(const Build& build, const char* program) {
@@ -47,12 +54,8 @@ bool is_one_window(const Row& row) {
            row.workload.max_bytes == 0;
 }
 
-std::uint64_t warmup_between_turns_ns(const Row& row) {
-    return row.workload.stream.enabled() ? kStreamWarmAgainNs : kWarmAgainNs;
-}
-
 std::uint32_t turns_of(const Row& row) {
-    if (!is_one_window(row)) return 1;
+    if (!is_one_window(row) || std::ranges::any_of(row.expect, needs_continuous_load)) return 1;
     const std::uint64_t turn_ns = row.workload.stream.enabled() ? kMinStreamTurnNs : kLeastTurnNs;
     const std::uint64_t turns = std::min(kMostTurns, row.workload.duration_ns / turn_ns);
     return turns < 2 ? 1 : static_cast<std::uint32_t>(turns / 2 * 2);

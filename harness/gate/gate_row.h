@@ -28,7 +28,5 @@ bool is_one_window(const Row& row);
 // How often each side of a pair is loaded, for as long as the row says in all: an even number, so
 // that both orders come equally often; 1 where the load cannot be divided.
 std::uint32_t turns_of(const Row& row);
-// Returns the warm-up before every turn except the first, which refills caches and queues.
-std::uint64_t warmup_between_turns_ns(const Row& row);
 
 }  // namespace walrus::harness

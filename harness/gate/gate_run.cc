@@ -94,6 +94,12 @@ public:
     }
 
 private:
+    // Where a row of the result gets its figures.  The first rows are the main metrics of `rows_`.
+    struct Source {
+        std::size_t row = 0;  // An index into `rows_`.
+        GateMetric metric = GateMetric::kMain;
+    };
+
     using CountOne = Result<Costs> (Counter::*)(const Build&) const;
 
     void count(const std::string& name, CountOne one, std::string Build::*path) {
@@ -125,8 +131,10 @@ private:
             check_builds(row, gated);
             set_threshold(gated, options_.rules.first.bar, accepted_for(subject_, row.id),
                           result_.notes);
+            sources_.push_back({.row = result_.rows.size()});
             result_.rows.push_back(std::move(gated));
         }
+        if (!options_.calibrate) add_tail_rows();
         Session session = begin_session(result_, options_, now_ns());
         while (noted_signal() == 0) {
             const auto pair = session.next(now_ns());
@@ -136,8 +144,30 @@ private:
         end_session(session, budget_warning_, result_);
         if (!options_.calibrate) add_doubts();
         add_known_errors(
-            options_, result_, [&](std::size_t row) { return workload_key(rows_[row]); },
+            options_, result_,
+            [&](std::size_t row) {
+                const auto [source, metric] = sources_[row];
+                return workload_key(rows_[source]).append(gate_metric_name(metric));
+            },
             [&](std::size_t row) { return calibration_pairs(row); });
+    }
+
+    // Adds a row for each tail metric.  A regression that is accepted for a row covers its tail.
+    void add_tail_rows() {
+        for (std::size_t i = 0; i < rows_.size(); ++i) {
+            if (!result_.rows[i].left_out.empty() || !result_.rows[i].failed.empty()) continue;
+            for (const GateMetric metric : tail_metrics_of(rows_[i])) {
+                GatedRow tail = result_.rows[i];
+                tail.id += fmt::format("-{}", gate_metric_name(metric));
+                tail.name += fmt::format(", {} latency", gate_metric_name(metric));
+                tail.is_tail = true;
+                tail.unit = FigureUnit::kInverseSeconds;
+                const auto own = accepted_for(subject_, tail.id);
+                set_threshold(tail, options_.tail_bar, own ? own : tail.accepted, result_.notes);
+                sources_.push_back({.row = i, .metric = metric});
+                result_.rows.push_back(std::move(tail));
+            }
+        }
     }
 
     void measure_commands() {
@@ -191,6 +221,18 @@ private:
                 fmt::format("{}: the head failed in {} of its runs; see the logs in {}", row.name,
                             failures, options_.out));
         }
+        for (std::size_t i = 0; i < sources_.size(); ++i) {
+            const GatedRow& row = result_.rows[i];
+            const bool is_total =
+                sources_[i].metric == GateMetric::kMain || sources_[i].metric == GateMetric::kMean;
+            const double loss = loss_over_all_pairs(row.outcome.first);
+            if (!is_total || row.outcome.verdict != GateVerdict::kNoRegression || loss <= row.bar)
+                continue;
+            result_.add_doubt(fmt::format(
+                "{}: the head lost {:.0f} % over all pairs, because a few pairs were much slower; "
+                "raise the row's duration, so that every pair includes its pauses",
+                row.name, loss * 100));
+        }
         const auto ignores_build = [&](const GateRow& row) {
             const auto system = system_on(row.system, subject_.head);
             return system && !is_engine(*system) && system->settings == row.system.settings;
@@ -210,49 +252,66 @@ private:
         if (!has_warned && !budget_warning_.empty()) options_.progress(budget_warning_);
     }
 
+    // Measures one pair, and adds it to all undecided metrics of its row.
     void take(Session& session, const NextPair& next) {
-        const GateRow& row = rows_[next.row];
-        GatedRow& gated = result_.rows[next.row];
+        const std::size_t source = sources_[next.row].row;
+        const GateRow& row = rows_[source];
+        const std::size_t number = result_.rows[next.row].pairs.size();
         const std::uint64_t begin_ns = now_ns();
-        const TakenPair taken =
-            meter_.take(row, subject_.base, subject_.head,
-                        {.head_first = next.head_first,
-                         .seed = options_.seed + gated.pairs.size(),
-                         .label = fmt::format("{}-{}", row.id, gated.pairs.size())});
+        const TakenPair taken = meter_.take(row, subject_.base, subject_.head,
+                                            {.head_first = next.head_first,
+                                             .seed = options_.seed + number,
+                                             .label = fmt::format("{}-{}", row.id, number)});
+        const std::uint64_t took_ns = now_ns() - begin_ns;
         if (noted_signal() != 0) return;
-        if (taken.failed()) return fail(session, next.row, taken);
-        const PairedFigures figures = taken.figures();
-        const auto shown = [&](const Half& half, double figure) {
-            const std::string text = gate_figure_text(gated.unit, figure);
-            return half.is_empty() ? "no records (counted as " + text + ")" : text;
-        };
+        if (taken.failed()) return fail(session, source, taken);
+        // Builds that take turns are disturbed together.
+        const bool retaken =
+            turns_of(row.row) == 1 && !taken.disturbance.empty() && session.retake(next);
+        if (!retaken && !options_.calibrate)
+            check_limits(row.row, taken.base.total, taken.head.total, result_.rows[source].limits);
+        for (std::size_t i = 0; i < sources_.size(); ++i) {
+            auto wanted = session.wanted_by(i);
+            if (sources_[i].row != source || !wanted) continue;
+            wanted->head_first = next.head_first;
+            add_pair(session, *wanted, taken, retaken, took_ns);
+        }
+        if (number == 0) check_budget(took_ns);
+    }
+
+    // Adds the pair to one row of the result, or leaves that row out if a build lacks its metric.
+    void add_pair(Session& session, const NextPair& next, const TakenPair& taken, bool retaken,
+                  std::uint64_t took_ns) {
+        GatedRow& gated = result_.rows[next.row];
+        const Source source = sources_[next.row];
+        const auto figures = taken.figures(rows_[source.row].row, source.metric);
+        if (!figures) {
+            gated.required =
+                !taken.base.total.has_only_medians && !taken.head.total.has_only_medians;
+            gated.left_out =
+                gated.required ? "a build measured no latency"
+                               : "a build has an older walrus-engine-load; pass its commit instead";
+            return session.give_up(next.row, gated.left_out);
+        }
+        const bool is_main = source.metric == GateMetric::kMain;
         MeasuredPair pair{.confirms = next.confirms,
                           .index = next.index,
                           .head_first = next.head_first,
-                          .ratio = taken.ratio(),
-                          .base = figures.base,
-                          .head = figures.head,
-                          .base_shown = shown(taken.base, figures.base),
-                          .head_shown = shown(taken.head, figures.head),
-                          .base_turns = figures_of(taken.base),
-                          .head_turns = figures_of(taken.head),
-                          .disturbance = taken.disturbance};
-        // Who takes turns is disturbed together.
-        const bool alone = taken.base.turns.size() == 1;
-        pair.retaken = alone && !pair.disturbance.empty() && session.retake(next);
-        if (!pair.retaken) session.add(next, 1, pair.ratio, now_ns() - begin_ns);
+                          .ratio = figures->head / figures->base,
+                          .base = figures->base,
+                          .head = figures->head,
+                          .base_shown = gate_figure_text(gated.unit, figures->base),
+                          .head_shown = gate_figure_text(gated.unit, figures->head),
+                          .base_turns = is_main ? taken.base.turns : std::vector<double>(),
+                          .head_turns = is_main ? taken.head.turns : std::vector<double>(),
+                          .disturbance = taken.disturbance,
+                          .retaken = retaken};
+        if (!retaken) session.add(next, pair.base, pair.head, took_ns);
         options_.progress(fmt::format("{}, pair {}{}: {}{}", gated.name, next.index + 1,
                                       next.confirms ? " of the confirmation" : "",
                                       pair_text(gated.unit, pair),
-                                      pair.retaken ? ", disturbed and will be repeated" : ""));
-        if (gated.pairs.empty()) check_budget(now_ns() - begin_ns);
+                                      retaken ? ", disturbed and will be repeated" : ""));
         gated.pairs.push_back(std::move(pair));
-    }
-
-    static std::vector<double> figures_of(const Half& half) {
-        std::vector<double> figures;
-        for (const Reading& reading : half.turns) figures.push_back(reading.figure);
-        return figures;
     }
 
     // A build that fails once may have met the machine; one that fails again and again is broken.
@@ -269,6 +328,12 @@ private:
             gated.failed = error;
         }
         session.give_up(index, error);
+        for (std::size_t i = rows_.size(); i < sources_.size(); ++i) {
+            if (sources_[i].row != index || !session.wanted_by(i)) continue;
+            result_.rows[i].left_out = base_failed ? "the base fails" : "the head fails";
+            result_.rows[i].required = false;
+            session.give_up(i, error);
+        }
     }
 
     void note_unused_acceptance() {
@@ -292,6 +357,7 @@ private:
     const Counter counter_;
     Meter meter_;
     const std::vector<GateRow> rows_;
+    std::vector<Source> sources_;  // One for each row of the result.
     std::map<std::pair<std::size_t, bool>, std::uint32_t> failures_;  // By row, and side.
     std::vector<std::uint64_t> first_pair_ns_;
     std::string budget_warning_;

@@ -24,6 +24,7 @@ struct GateOptions {
     std::string data;        // Where systems keep their data; "" = inside `out`.
     std::string command_line;
     SessionRules rules = default_session_rules();
+    double tail_bar = 0.25;    // The loss that matters for a p99 or a mean latency.
     double cost_limit = 0.02;  // Of every cost of a record.
     std::uint64_t seed = 1;
     std::string calibrations = {};  // File of known errors (calibration_file.h); "": none.

@@ -113,13 +113,14 @@ class CommitsTest(GateTest):
 
     def test_a_commit_is_built_once_and_each_pair_is_written_down(self) -> None:
         self.repository("second\n\nPerf-Accept: appends 50% a trial\nPerf-Accept: other 9% gone")
-        words = ["--only", "times", "--budget", "2s", "--build", "echo x >>../../times", "HEAD^1",
+        words = ["--only", "times", "--budget", "1s", "--build", "echo x >>../../times", "HEAD^1",
                  "HEAD"]
         done = self.gate(*words)
         self.assertEqual(done.returncode, 11, done.stderr)
         self.assertIn("measured the same system twice", done.stdout)
         result = json.loads((self.place / "perf/gate.json").read_text())
-        (row,) = result["rows"]
+        row, tail = result["rows"]
+        self.assertEqual((tail["id"], tail["bar"]), ("appends-p99", 0.5))
         self.assertGreater(len(row["pairs"]), 0)
         self.assertEqual(row["accepted"], {"share": 0.5, "reason": "a trial"})
         self.assertIn("Perf-Accept: other: the scenario has no such row", "".join(result["notes"]))
@@ -203,9 +204,10 @@ workload = {load}
         done = self.gate("--scenario", "engines.toml", "--only", "times", "--budget", "8s", "old",
                          "new")
         self.assertIn(done.returncode, (0, 10, 11), done.stderr)
-        closed, window, fixed_rate, burst = json.loads(
+        closed, window, fixed_rate, burst, *tails = json.loads(
             (self.place / "perf/gate.json").read_text())["rows"]
-        for row in (closed, window, fixed_rate):
+        self.assertEqual([row["id"] for row in tails], ["row-1-p99", "row-2-p99", "row-2-mean"])
+        for row in (closed, window, fixed_rate, *tails):
             self.assertGreater(len(row["pairs"]), 0, row)
         self.assertIn("records/s", window["pairs"][0]["base_shown"])
         self.assertRegex(fixed_rate["pairs"][0]["base_shown"], "[0-9] [mu]?s$")  # A latency.
@@ -239,7 +241,7 @@ workload = {load}
 
 
 class FilesTest(GateTest):
-    OPTIONS = "--only times --budget 2s --build true"
+    OPTIONS = "--only times --budget 1s --build true"
 
     def judge(self, done: subprocess.CompletedProcess) -> None:
         self.assertTrue((self.place / "perf/comment.md").read_text().startswith("**Performance: "))
@@ -296,4 +298,4 @@ class FilesTest(GateTest):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1], verbosity=2)
+    unittest.main(argv=sys.argv[:1] + sys.argv[4:], verbosity=2)

@@ -94,6 +94,18 @@ std::string terminal_table(const std::string& title, const std::vector<Measured>
     return "\n" + align_columns(rows, rows[0].size());
 }
 
+// Returns a sentence for each expectation, followed by the notes.
+std::vector<std::string> remarks_of(const GateResult& result) {
+    std::vector<std::string> remarks;
+    for (const GatedRow& row : result.rows) {
+        for (const GatedLimit& limit : row.limits)
+            remarks.push_back(fmt::format("{}: the expectation {} was {}", row.name,
+                                          limit.expectation, limit.text()));
+    }
+    remarks.insert(remarks.end(), result.notes.begin(), result.notes.end());
+    return remarks;
+}
+
 // What a reviewer may write, where the change is wanted.
 std::string how_to_accept(const GateResult& result) {
     std::string lines;
@@ -142,6 +154,8 @@ std::string gate_headline(const GateResult& result) {
     if (result.only_documents) parts.emplace_back("only documents differ");
     add(all.regressed, "regression", "regressions");
     add(all.suspected, "suspected regression", "suspected regressions");
+    add(all.missed_limits, "missed expectation", "missed expectations");
+    add(all.inconclusive_limits, "inconclusive expectation", "inconclusive expectations");
     add(all.failed, "failure", "failures");
     if (all.inconclusive > 0) {
         parts.push_back(fmt::format("{} of {} rows inconclusive", all.inconclusive, all.timed));
@@ -162,7 +176,7 @@ std::string gate_markdown(const GateResult& result) {
     }
     std::string text = fmt::format("**Performance: {}**\n", gate_headline(result));
     text += markdown_table("changed or inconclusive", notable, false) + how_to_accept(result);
-    for (const std::string& note : result.notes) text += "\n" + markdown_text(note) + "\n";
+    for (const std::string& note : remarks_of(result)) text += "\n" + markdown_text(note) + "\n";
     text +=
         fmt::format("\n<details><summary>All results: {} timed rows, {} costs per {}</summary>\n",
                     rows.size(), costs.size(), result.cost_unit);
@@ -180,7 +194,7 @@ std::string gate_text(const GateResult& result) {
                                    revision_text(result.head), revision_text(result.base));
     text += terminal_table("row", rows_of(result), true);
     text += terminal_table("cost per " + result.cost_unit, costs_of(result), false);
-    for (const std::string& note : result.notes) text += "\n" + note + "\n";
+    for (const std::string& note : remarks_of(result)) text += "\n" + note + "\n";
     return text;
 }
 

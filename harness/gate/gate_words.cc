@@ -30,6 +30,10 @@ std::string sees_text(const Change& change) {
 GateTally tally(const GateResult& result) {
     GateTally tally;
     for (const GatedRow& row : result.rows) {
+        for (const GatedLimit& limit : row.limits) {
+            if (limit.verdict() == LimitVerdict::kMissed) ++tally.missed_limits;
+            if (limit.verdict() == LimitVerdict::kInconclusive) ++tally.inconclusive_limits;
+        }
         if (!row.left_out.empty()) {
             if (row.required) ++tally.left_out;
             continue;
@@ -39,8 +43,11 @@ GateTally tally(const GateResult& result) {
             ++tally.failed;
             continue;
         }
+        // The tails of equal builds often differ by more than the threshold in a few pairs.
+        const Change& change = row.outcome.change;
+        const bool has_lost = change.value < -row.bar && (!row.is_tail || change.high < 0);
         if (row.outcome.verdict == GateVerdict::kInconclusive &&
-            (row.outcome.change.value < -row.bar || !row.outcome.confirm.empty())) {
+            (has_lost || !row.outcome.confirm.empty())) {
             ++tally.suspected;
         }
         switch (row.outcome.verdict) {

@@ -18,6 +18,8 @@ struct GateTally {
     int timed = 0;      // Rows that were measured.
     int left_out = 0;   // Required rows and programs that were not measured.
     int suspected = 0;  // Inconclusive rows whose pairs point to a regression.
+    int missed_limits = 0;
+    int inconclusive_limits = 0;
 };
 GateTally tally(const GateResult& result);
 

@@ -14,7 +14,6 @@
 #include "harness/metrics/machine.h"
 #include "harness/metrics/paced_clock.h"
 #include "harness/metrics/quiet.h"
-#include "harness/stats/stats.h"
 
 namespace walrus::harness {
 namespace {
@@ -44,50 +43,71 @@ struct Contender {
     std::unique_ptr<Side> side = {};
 };
 
-bool take_turn(Contender& contender, std::uint64_t warmup_ns, std::uint64_t duration_ns) {
-    auto reading = contender.side->turn(warmup_ns, duration_ns);
-    if (reading) {
-        contender.half.turns.push_back(std::move(*reading));
-    } else {
-        contender.half.status = std::move(reading).error();
+// Runs one turn, and returns false if the build failed.  A turn waits for every record that it
+// sends, so it is empty only if the harness sent none.  Such a turn is repeated.
+bool take_turn(Contender& contender, std::uint64_t duration_ns) {
+    constexpr int kMaxAttempts = 10;
+    const Row& row = contender.row.row;
+    for (int left = is_one_window(row) ? kMaxAttempts : 1; left > 0; --left) {
+        const auto reading = contender.side->turn(duration_ns);
+        if (!reading) {
+            contender.half.status = reading.error();
+            return false;
+        }
+        if (contender.half.add(row, *reading)) break;
     }
-    return contender.half.status.has_value();
+    return true;
+}
+
+bool warm_up_side(Contender& contender) {
+    const Row& row = contender.row.row;
+    if (!is_one_window(row) || row.workload.warmup_ns == 0) return true;
+    const auto reading = contender.side->turn(row.workload.warmup_ns);
+    if (!reading) contender.half.status = reading.error();
+    return reading.has_value();
 }
 
 bool take_turns(const std::array<Contender*, 2>& contenders, const Row& row) {
+    // A build that is far too slow for the load ends the pair early, to leave time for a verdict.
+    const auto has_overrun = [&](const Contender* contender) {
+        constexpr std::uint64_t kAllowanceNs = 5'000'000'000;
+        return contender->half.total.measured.write.window_ns >
+               4 * row.workload.duration_ns + kAllowanceNs;
+    };
     const std::uint32_t turns = turns_of(row);
-    for (std::uint32_t turn = 0; turn < turns; ++turn) {
-        const std::uint64_t warmup_ns =
-            turn == 0 ? row.workload.warmup_ns : warmup_between_turns_ns(row);
+    for (std::uint32_t turn = 0; turn < turns && std::ranges::none_of(contenders, has_overrun);
+         ++turn) {
         for (const std::size_t place : {turn % 2, 1 - turn % 2}) {
-            if (!take_turn(*contenders[place], warmup_ns, row.workload.duration_ns / turns)) {
-                return false;
-            }
+            if (turn == 0 && !warm_up_side(*contenders[place])) return false;
+            if (!take_turn(*contenders[place], row.workload.duration_ns / turns)) return false;
         }
+    }
+    for (Contender* contender : contenders) {
+        if (contender->half.turns.empty())
+            contender->half.status = Error{Errc::kTimeout, kNothingMeasured};
     }
     return true;
 }
 
 }  // namespace
 
-bool Half::is_empty() const {
-    return std::ranges::all_of(turns, &Reading::is_empty);
+bool Half::add(const Row& row, const Reading& turn) {
+    const auto figure = gate_figure(row, turn, GateMetric::kMain);
+    if (!figure) return false;
+    if (turns.empty()) {
+        total = turn;
+    } else {
+        total.add(turn);
+    }
+    turns.push_back(*figure);
+    return true;
 }
 
-double TakenPair::ratio() const {
-    std::vector<double> ratios;
-    for (std::size_t i = 0; i < std::min(base.turns.size(), head.turns.size()); ++i) {
-        ratios.push_back(head.turns[i].figure / base.turns[i].figure);
-    }
-    return median(std::move(ratios));
-}
-
-PairedFigures TakenPair::figures() const {
-    std::vector<PairedFigures> turns;
-    for (std::size_t i = 0; i < std::min(base.turns.size(), head.turns.size()); ++i) {
-        turns.push_back({.base = base.turns[i].figure, .head = head.turns[i].figure});
-    }
-    return paired_figures(turns, ratio());
+std::optional<PairedFigures> TakenPair::figures(const Row& row, GateMetric metric) const {
+    const auto of_base = gate_figure(row, base.total, metric);
+    const auto of_head = gate_figure(row, head.total, metric);
+    if (!of_base || !of_head) return std::nullopt;
+    return PairedFigures{.base = *of_base, .head = *of_head};
 }
 
 void write_back(const std::string& directory) {
@@ -120,8 +140,6 @@ TakenPair Meter::take(const GateRow& row, const Build& base, const Build& head,
     if (!is_engine(row.system) && is_one_window(row.row)) rest(workspace_.device());
     const Activity begin = observe_activity(workspace_.device(), ::getpid());
     const bool taken = take_turns(contenders, row.row);
-    if (taken && pair.base.is_empty() && pair.head.is_empty())
-        pair.base.status = Error{Errc::kTimeout, kNothingMeasured};
     const Activity end = observe_activity(workspace_.device(), ::getpid());
     if (taken) pair.disturbance = disturbance(activity_between(begin, end));
     for (Contender* contender : contenders) contender->side.reset();

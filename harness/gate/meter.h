@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -18,11 +19,12 @@
 namespace walrus::harness {
 
 struct Half {
-    std::vector<Reading> turns;
-    Status status = {};  // What went wrong with it.
+    Reading total = {};              // All work and all time of its turns.
+    std::vector<double> turns = {};  // The main figure of each turn.
+    Status status = {};              // What went wrong with it.
 
-    // Nothing came in any turn.
-    bool is_empty() const;
+    // Adds a turn.  Returns false, and adds nothing, if the turn measured nothing.
+    bool add(const Row& row, const Reading& turn);
 };
 
 struct PairPlan {
@@ -37,10 +39,8 @@ struct TakenPair {
     std::string disturbance = {};  // "" when nobody else used the machine.
 
     bool failed() const { return !base.status || !head.status; }
-    // Head by base: the median over the turns, each against its neighbour in time.
-    double ratio() const;
-    // Returns a typical figure of each side.  Their quotient is ratio().
-    PairedFigures figures() const;
+    // Returns the metric of both builds, or nothing if a build did not measure it.
+    std::optional<PairedFigures> figures(const Row& row, GateMetric metric) const;
 };
 
 // Leaves nothing to write back.  It is not waited until the device is idle, as for figures that are

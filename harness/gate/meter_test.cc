@@ -35,40 +35,83 @@ TEST(MeterTest, ABuildWithoutTheProgramSaysSo) {
     EXPECT_EQ(engine.error().message, "new has no walrus-engine-load");
 }
 
-Half half_with(const std::vector<double>& figures) {
-    Half half;
-    for (const double figure : figures) half.turns.push_back({.figure = figure});
-    return half;
+constexpr std::uint64_t kTurnMs = 1'000'000;
+
+// Returns a turn of `records` appends.  The last takes `last_ms`, and the others take 1 ms.
+Reading turn_with(std::uint64_t records, std::uint64_t last_ms) {
+    Reading turn;
+    WriteFigures& write = turn.measured.write;
+    write.records = records;
+    write.window_ns = (records - 1 + last_ms) * kTurnMs;
+    for (std::uint64_t i = 1; i < records; ++i) write.latency_ns.record(kTurnMs);
+    write.latency_ns.record(last_ms * kTurnMs);
+    return turn;
 }
 
-// The machine does half of its usual work for a while, and stumbles once.
-TEST(MeterTest, APairIsJudgedByNeighboursInTime) {
-    const TakenPair pair{.base = half_with({100, 100, 50, 50, 100, 100}),
-                         .head = half_with({90, 90, 45, 45, 9, 90})};
-    EXPECT_DOUBLE_EQ(pair.ratio(), 0.9);
-    EXPECT_DOUBLE_EQ(pair.figures().head / pair.figures().base, 0.9);
+// Returns ten turns of each build.  The head stalls for a second in one of them.
+TakenPair pair_with_a_stall(const Row& row, std::uint64_t records_per_turn) {
+    TakenPair pair;
+    for (int turn = 0; turn < 10; ++turn) {
+        pair.base.add(row, turn_with(records_per_turn, 1));
+        pair.head.add(row, turn_with(records_per_turn, turn == 3 ? 1001 : 1));
+    }
+    return pair;
 }
 
-// Both sides have the median 407,000, although the head is ahead in four of five turns.
-TEST(MeterTest, ThePrintedChangeFollowsFromThePrintedFigures) {
-    const TakenPair taken{.base = half_with({300'000, 395'500, 407'000, 450'000, 500'000}),
-                          .head = half_with({308'700, 407'000, 418'803, 463'050, 350'000})};
-    const PairedFigures figures = taken.figures();
-    const FigureUnit unit = FigureUnit::kRecordsPerSecond;
-    MeasuredPair pair;
-    pair.ratio = taken.ratio();
-    pair.base_shown = gate_figure_text(unit, figures.base);
-    pair.head_shown = gate_figure_text(unit, figures.head);
-    EXPECT_EQ(pair_text(unit, pair), "base 407,000 records/s, head 418,803 records/s, +2.9 %");
+TEST(MeterTest, AStallInOneTurnCountsInFull) {
+    const Row row;
+    const auto figures = pair_with_a_stall(row, 100).figures(row, GateMetric::kMain);
+    EXPECT_DOUBLE_EQ(figures->base, 1000);
+    EXPECT_DOUBLE_EQ(figures->head, 500);
+}
+
+TEST(MeterTest, AStallOfAnOpenLoadShowsInTheP99OrInTheMean) {
+    Row row;
+    row.workload.load = Load::kOpen;
+    EXPECT_NEAR(pair_with_a_stall(row, 5).figures(row, GateMetric::kP99)->head, 1, 0.01);
+    const TakenPair rare = pair_with_a_stall(row, 100);
+    EXPECT_NEAR(rare.figures(row, GateMetric::kP99)->head, 1000, 5);
+    EXPECT_DOUBLE_EQ(rare.figures(row, GateMetric::kMean)->head, 500);
+}
+
+TEST(MeterTest, StallsInAFewPairsCountUnlessBothBuildsHaveThem) {
+    std::vector<double> log_ratios(40, 0);
+    log_ratios[0] = -3;
+    EXPECT_DOUBLE_EQ(loss_over_all_pairs(log_ratios), 0);
+    log_ratios[1] = log_ratios[2] = -3;
+    EXPECT_NEAR(loss_over_all_pairs(log_ratios), 0.5, 0.01);
+    log_ratios[3] = log_ratios[4] = 3;
+    EXPECT_NEAR(loss_over_all_pairs(log_ratios), 0, 1e-9);
+}
+
+TEST(MeterTest, AMissedExpectationFailsAGateWithoutARegression) {
+    Row row;
+    row.expect = {"max<500ms", "p50<2ms"};
+    const TakenPair pair = pair_with_a_stall(row, 100);
+    GateResult result;
+    GatedRow& gated = result.rows.emplace_back();
+    gated.outcome.verdict = GateVerdict::kNoRegression;
+    const auto add_pairs_with = [&](const Half& head, int count) {
+        for (int i = 0; i < count; ++i)
+            check_limits(row, pair.base.total, head.total, gated.limits);
+        return result.end();
+    };
+    EXPECT_EQ(add_pairs_with(pair.base, 9), GateEnd::kPassed);
+    EXPECT_EQ(add_pairs_with(pair.head, 1), GateEnd::kPassed);
+    EXPECT_EQ(add_pairs_with(pair.head, 3), GateEnd::kInconclusive);
+    EXPECT_EQ(add_pairs_with(pair.head, 27), GateEnd::kExpectationMissed);
+    EXPECT_EQ(gate_headline(result), "1 missed expectation");
+    EXPECT_EQ(
+        gated.limits[0].text(),
+        "missed: the head missed it in 31 of 40 pairs (last result: 1.00 s), and the base in 0");
 }
 
 TEST(MeterTest, ALongerLatencyIsPrintedAsMoreTimeAndLessSpeed) {
-    const TakenPair taken{.base = half_with({1 / 400e-6}), .head = half_with({1 / 440e-6})};
     const FigureUnit unit = FigureUnit::kInverseSeconds;
     MeasuredPair pair;
-    pair.ratio = taken.ratio();
-    pair.base_shown = gate_figure_text(unit, taken.figures().base);
-    pair.head_shown = gate_figure_text(unit, taken.figures().head);
+    pair.ratio = 400.0 / 440;
+    pair.base_shown = gate_figure_text(unit, 1 / 400e-6);
+    pair.head_shown = gate_figure_text(unit, 1 / 440e-6);
     EXPECT_EQ(pair_text(unit, pair), "base 400.00 us, head 440.00 us, time +10.0 % (speed -9.1 %)");
 }
 
@@ -91,18 +134,12 @@ TEST(MeterTest, TheCalibrationKeyDependsOnThePartitionsButNotOnAPassword) {
     EXPECT_NE(workload_key(row), key);
 }
 
-// A disk that others keep busy answers nobody for a tenth of a second.
-TEST(MeterTest, ATurnInWhichNothingCameIsNoFailure) {
-    const Reading empty{.figure = 10, .is_empty = true};
-    TakenPair pair{.base = half_with({1000, 1000, 1000}), .head = half_with({1000, 1000, 1000})};
-    pair.base.turns.push_back(empty);
-    pair.head.turns.push_back(empty);
-    EXPECT_FALSE(pair.head.is_empty());
-    EXPECT_DOUBLE_EQ(pair.ratio(), 1);
-    // A build that stands still by itself is far slower.
-    pair.head.turns = {empty, empty, empty, empty};
-    EXPECT_TRUE(pair.head.is_empty());
-    EXPECT_LT(pair.ratio(), 0.1);
+TEST(MeterTest, NoFigureStandsInForAnEmptyTurn) {
+    const Row row;
+    TakenPair pair;
+    EXPECT_TRUE(pair.base.add(row, turn_with(1, 1)));
+    EXPECT_FALSE(pair.head.add(row, {}));
+    EXPECT_FALSE(pair.figures(row, GateMetric::kMain));
 }
 
 TEST(MeterTest, ALoadIsDividedIntoAnEvenNumberOfTurns) {

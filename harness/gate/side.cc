@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "harness/gate/engine_program.h"
-#include "harness/report/summary.h"
 #include "harness/runner/runner.h"
 #include "harness/runner/topic_cleanup.h"
 
@@ -14,38 +13,12 @@ namespace {
 
 constexpr std::uint64_t kPatienceMs = 120'000;
 
-// A machine that stands still for a moment does that to either side, so it is no build's fault; and
-// a build that stands still by itself is seen by its figures.
-Reading nothing_within(std::uint64_t duration_ns) {
-    return {.figure = 1e9 / static_cast<double>(duration_ns), .is_empty = true};
-}
-
-Reading reading_of_latency(std::uint64_t median_ns, std::uint64_t duration_ns) {
-    if (median_ns == 0) return nothing_within(duration_ns);
-    return Reading{.figure = 1e9 / static_cast<double>(median_ns)};
-}
-
-// Of latencies the median: the p99 of so short a window says more of the machine.
-Result<Reading> reading_of(const Row& row, const Repetition& repetition,
-                           std::uint64_t duration_ns) {
-    if (is_judged_by_latency(row)) {
-        const bool reads = row.measure == Measure::kTail;
-        const Histogram& latency_ns =
-            reads ? repetition.read.latency_ns : repetition.write.latency_ns;
-        return reading_of_latency(latency_ns.quantile(0.5), duration_ns);
-    }
-    const double figure = figure_of(row, repetition);
-    if (figure <= 0 && is_one_window(row)) return nothing_within(duration_ns);
-    if (figure <= 0) return Error{Errc::kTimeout, kNothingMeasured};
-    return Reading{.figure = is_time(row.measure) ? 1 / figure : figure};
-}
-
-Result<Reading> reading_of(const Row& row, Result<Answer> answer, std::uint64_t duration_ns) {
+Result<Reading> reading_of(Result<Answer> answer) {
     if (!answer) return std::move(answer).error();
-    Repetition repetition;
-    repetition.write = std::move(answer->write);
-    repetition.read = std::move(answer->read);
-    return reading_of(row, repetition, duration_ns);
+    Reading reading;
+    reading.measured.write = std::move(answer->write);
+    reading.measured.read = std::move(answer->read);
+    return reading;
 }
 
 // What both kinds of running sides have.
@@ -99,18 +72,14 @@ public:
             new EngineSide(plan, tools, std::move(directory), std::move(*engine)));
     }
 
-    Result<Reading> turn(std::uint64_t warmup_ns, std::uint64_t duration_ns) override {
-        Workload workload = row_.row.workload;
-        workload.warmup_ns = warmup_ns;
-        workload.duration_ns = duration_ns;
-        const auto appended = engine_.load(workload, row_.slower_percent);
+    Result<Reading> turn(std::uint64_t duration_ns) override {
+        auto appended = engine_.load(row_.row, duration_ns, row_.slower_percent);
         if (!appended) return ChildJobs::with_last_words(appended.error(), log_);
-        if (is_judged_by_latency(row_.row))
-            return reading_of_latency(appended->median_ns, duration_ns);
-        Repetition repetition;
-        repetition.write.records = appended->records;
-        repetition.write.window_ns = appended->ns;
-        return reading_of(row_.row, repetition, duration_ns);
+        Reading reading{.has_only_medians = appended->has_only_median};
+        reading.measured.write.records = appended->records;
+        reading.measured.write.window_ns = appended->ns;
+        reading.measured.write.latency_ns = std::move(appended->latency_ns);
+        return reading;
     }
 
 private:
@@ -148,12 +117,10 @@ public:
             new SystemSide(plan, tools, std::move(directory), std::move(*child)));
     }
 
-    Result<Reading> turn(std::uint64_t warmup_ns, std::uint64_t duration_ns) override {
-        WALRUS_RETURN_IF_ERROR(
-            child_.send_line(turn_line({.warmup_ns = warmup_ns, .duration_ns = duration_ns})));
-        const std::uint64_t planned_ms = (warmup_ns + duration_ns) / 1'000'000;
-        return reading_of(row_.row, ChildJobs::read_success(child_, log_, planned_ms + kPatienceMs),
-                          duration_ns);
+    Result<Reading> turn(std::uint64_t duration_ns) override {
+        WALRUS_RETURN_IF_ERROR(child_.send_line(turn_line({.duration_ns = duration_ns})));
+        return reading_of(
+            ChildJobs::read_success(child_, log_, duration_ns / 1'000'000 + kPatienceMs));
     }
 
 private:
@@ -171,7 +138,7 @@ public:
     WholeSide(const SidePlan& plan, const SystemSpec& system, const SideTools& tools)
         : row_(plan.row), job_(job_of(plan, system, "")), label_(plan.label), tools_(tools) {}
 
-    Result<Reading> turn(std::uint64_t, std::uint64_t) override {
+    Result<Reading> turn(std::uint64_t) override {
         const Measure measure = row_.row.measure;
         // Their figure comes from the process that opens what the writer left.
         if (measure != Measure::kScan && measure != Measure::kRestart) return write_only();
@@ -179,7 +146,7 @@ public:
         repetition.seed = job_.seed;
         tools_.taker.take(job_, label_, repetition);
         if (!repetition.error.empty()) return Error{Errc::kIo, repetition.error};
-        return reading_of(row_.row, repetition, row_.row.workload.duration_ns);
+        return Reading{.measured = std::move(repetition)};
     }
 
 private:
@@ -191,7 +158,7 @@ private:
         const Directory directory(job, tools_);
         auto answer = tools_.jobs.ask(job, tools_.workspace.log_path(label_ + ".log"),
                                       longest_load_ns(row_.row) / 1'000'000 + kPatienceMs);
-        return reading_of(row_.row, std::move(answer), row_.row.workload.duration_ns);
+        return reading_of(std::move(answer));
     }
 
     const GateRow& row_;

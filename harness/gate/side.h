@@ -7,6 +7,7 @@
 #include <string>
 
 #include "harness/gate/gate_row.h"
+#include "harness/gate/reading.h"
 #include "harness/runner/child_jobs.h"
 #include "harness/runner/repetition.h"
 #include "harness/runner/workspace.h"
@@ -15,18 +16,13 @@ namespace walrus::harness {
 
 inline constexpr const char* kNothingMeasured = "nothing was measured";
 
-// What a turn gave; more is better: records per second, or 1 by a time in seconds.
-struct Reading {
-    double figure = 0;
-    bool is_empty = false;  // Nothing came in that turn; the figure is the best that it may be.
-};
-
 // Used by one thread.  Its end is that of its processes and its data.
 class Side {
 public:
     virtual ~Side() = default;
 
-    virtual Result<Reading> turn(std::uint64_t warmup_ns, std::uint64_t duration_ns) = 0;
+    // Offers load for `duration_ns`, and measures until the build has completed all of it.
+    virtual Result<Reading> turn(std::uint64_t duration_ns) = 0;
 };
 
 struct SidePlan {

@@ -16,7 +16,7 @@ walrus_room(harness_report COLD
           figures.cc html.cc page_overview.cc page_parts.cc page_style.cc result_json.cc
           fair_ratios.cc run_summary.cc steady_state.cc step_table.cc
           stream_table.cc summary.cc svg.cc table_model.cc table_remarks.cc tables.cc
-          ${CMAKE_CURRENT_BINARY_DIR}/schema.cc
+          ${CMAKE_CURRENT_BINARY_DIR}/schema.cc search_table.cc
   DEPS         walrus::base walrus::harness_check walrus::harness_driver walrus::harness_metrics
                walrus::harness_scenario walrus::harness_stats walrus::harness_workload
                nlohmann_json::nlohmann_json

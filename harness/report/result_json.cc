@@ -35,6 +35,7 @@ WALRUS_JSON_KEYS(SearchStep) {
     io("backlog_growth", v.backlog_growth);
     io("sustained", v.sustained);
     io("confirms", v.confirms);
+    io.later("reason", v.reason, !v.reason.empty());
     io("latency_ns", v.latency_ns);
 }
 

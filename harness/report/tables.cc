@@ -7,6 +7,7 @@
 
 #include "harness/report/escape.h"
 #include "harness/report/expectations.h"
+#include "harness/report/search_table.h"
 #include "harness/report/stream_table.h"
 #include "harness/report/table_model.h"
 
@@ -242,6 +243,7 @@ std::string render_tables(const RunResult& result, const std::vector<Line>& line
         }
         for (const std::string& remark : table.remarks) text += "  ! " + remark + "\n";
     }
+    text += search_tables_text(result);
     text += expectations_text(check_expectations(result, lines)) + "\n";
     for (const std::string& sentence : closing_sentences(result, lines)) text += sentence + "\n";
     return text;
@@ -265,6 +267,7 @@ std::string render_markdown(const RunResult& result, const std::vector<Line>& li
             text += "- :warning: " + markdown_text(remark) + "\n";
         }
     }
+    text += search_tables_markdown(result);
     text += expectations_markdown(check_expectations(result, lines)) + "\n";
     for (const std::string& sentence : closing_sentences(result, lines)) {
         text += markdown_text(sentence) + "\n";

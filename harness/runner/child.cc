@@ -16,6 +16,7 @@
 #include "harness/driver/settings.h"
 #include "harness/metrics/device_floor.h"
 #include "harness/metrics/plain_read.h"
+#include "harness/runner/child_process.h"
 #include "harness/runner/job.h"
 #include "harness/runner/stream_jobs.h"
 #include "harness/steps/step_runner.h"
@@ -79,7 +80,10 @@ Status do_write(const Registry& registry, const Job& job, RowObjectStore* object
                               .files = job.directory,
                               .slower_percent = job.slower_percent,
                               .before = before,
-                              .begin_ns = begin_ns};
+                              .begin_ns = begin_ns,
+                              .is_interrupted = [] { return noted_signal() != 0; }};
+    if (job.row.measure == Measure::kMaxRate && !job.row.workload.stream.enabled())
+        note_signals_instead_of_dying();
     if (!job.row.steps.empty()) raise_open_file_limit();
     auto load = !job.row.steps.empty()
                     ? run_steps(*system, object_store, request, clock, send_progress)
@@ -100,7 +104,7 @@ Status do_write(const Registry& registry, const Job& job, RowObjectStore* object
     if (job.row.measure == Measure::kMaxRate && figures.sustained_rate_per_s == 0) {
         return Error{Errc::kTimeout,
                      fmt::format("no rate was sustained with p99 within {}, after "
-                                 "{} steps (write.search of the result)",
+                                 "{} steps",
                                  format_duration(job.row.p99_ns), figures.search.size())};
     }
     if (figures.records == 0 && figures.steps.empty()) {
@@ -201,7 +205,7 @@ template <class Run>
 [[noreturn]] void answer_turns(const Run& run) {
     send_answer({});
     std::string word;
-    for (Turn turn; std::cin >> word >> turn.warmup_ns >> turn.duration_ns;) {
+    for (Turn turn; std::cin >> word >> turn.duration_ns;) {
         Answer answer;
         auto load = run(turn);
         if (!load || !load->first_error.empty()) {
@@ -229,13 +233,11 @@ Status do_turns(const Registry& registry, const Job& job) {
     if (job.row.workload.stream.enabled()) {
         const auto session = open_stream_session(**system, job, request, {});
         if (!session) return session.error();
-        answer_turns(
-            [&](Turn turn) { return (*session)->run_window(turn.warmup_ns, turn.duration_ns); });
+        answer_turns([&](Turn turn) { return (*session)->run_turn(turn.duration_ns); });
     }
     auto session = begin_turns(**system, request, clock);
     if (!session) return std::move(session).error();
-    answer_turns(
-        [&](Turn turn) { return take_turn(**session, job.row, turn.warmup_ns, turn.duration_ns); });
+    answer_turns([&](Turn turn) { return take_turn(**session, job.row, turn.duration_ns); });
 }
 
 // Starts the object store of the job's row if it has one, and leads the job's brokers to it.

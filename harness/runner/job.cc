@@ -14,7 +14,7 @@ Settings scenario_settings(const Job& job) {
 }
 
 std::string turn_line(const Turn& turn) {
-    return fmt::format("turn {} {}\n", turn.warmup_ns, turn.duration_ns);
+    return fmt::format("turn {}\n", turn.duration_ns);
 }
 
 WALRUS_JSON_KEYS(ProofOrder) {

@@ -46,7 +46,6 @@ struct ProofOrder {
 // What the parent of a kTurns job writes for each turn, on a line of its own; each has an answer,
 // and so has the opening of the system.
 struct Turn {
-    std::uint64_t warmup_ns = 0;
     std::uint64_t duration_ns = 0;
 };
 std::string turn_line(const Turn& turn);

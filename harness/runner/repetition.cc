@@ -100,9 +100,11 @@ Status RepetitionTaker::write_and_read_back(Job& job, const std::string& label,
     const std::string log = workspace_.log_path(label + "-write.log");
     auto child = jobs_.start(job, log);
     if (!child) return std::move(child).error();
-    // An interrupted Kafka workload still responds with what it has measured.
+    // An interrupted Kafka workload or rate search still responds with what it has measured.
     const OnSignal on_signal =
-        job.row.workload.stream.enabled() ? OnSignal::kForward : OnSignal::kStopWaiting;
+        job.row.workload.stream.enabled() || job.row.measure == Measure::kMaxRate
+            ? OnSignal::kForward
+            : OnSignal::kStopWaiting;
     auto answer = ChildJobs::read_answer(
         *child, log, planned_ms(job.row) + options_.child_slack_ms + start_allowance_ms(job),
         on_signal, options_.progress);

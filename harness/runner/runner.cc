@@ -255,7 +255,10 @@ private:
         if (const Testbed* testbed = workspace_.testbed())
             WALRUS_RETURN_IF_ERROR(testbed->check_alive());
         keep_measured_part(row, repetition);
-        if (noted_signal() != 0 && !repetition.error.empty()) return interrupted();
+        if (noted_signal() != 0 && !repetition.error.empty()) {
+            if (repetition.write.search.empty()) return interrupted();
+            repetition.error = "the rate search was interrupted";
+        }
         std::ranges::copy(repetition_warnings(row, repetition, ceiling_per_s),
                           std::back_inserter(repetition.warnings));
         judge_surroundings(row.measure, repetition);

@@ -198,7 +198,8 @@ std::uint64_t consumer_count(const Workload& workload) {
 
 std::uint64_t longest_load_ns(const Row& row) {
     const std::uint64_t window_ns = row.workload.warmup_ns + row.workload.duration_ns;
-    return row.measure == Measure::kMaxRate ? window_ns * kMostSearchSteps : window_ns;
+    // A search repeats each step that fails.
+    return row.measure == Measure::kMaxRate ? 2 * window_ns * kMostSearchSteps : window_ns;
 }
 
 Settings merged_settings(const Settings& settings, const Settings& over) {

@@ -32,7 +32,7 @@ public:
         const bool is_timed = phase_.produces && phase_.max_bytes == 0;
         if (phase_.produces) {
             WALRUS_RETURN_IF_ERROR(sample_until(
-                phase_.window.end_ns, phase_.consumes ? "measuring" : "writing the backlog",
+                phase_.window.load_end_ns(), phase_.consumes ? "measuring" : "writing the backlog",
                 [&] { return !is_timed && now_.clients.busy_producers == 0; }));
         } else {
             WALRUS_RETURN_IF_ERROR(wait_for_groups("reading the backlog"));
@@ -66,7 +66,7 @@ private:
     std::string reason_to_stop() const {
         const GeneratorStatus& clients = now_.clients;
         if (!clients.error.empty()) return clients.error;
-        if (tools_.is_interrupted && tools_.is_interrupted()) return "interrupted";
+        if (tools_.is_interrupted && tools_.is_interrupted()) return kLoadInterrupted;
         // Failures before the first acknowledgement point to the setup, such as a missing ACL.
         const bool never_worked = clients.acknowledged == 0;
         // A phase without a time limit must not wait for a dead broker forever.

@@ -102,7 +102,7 @@ void ProducerClient::send_at_fixed_rate() {
                        .begin_ns = phase_.start_ns,
                        .phase = number_ / producers,
                        .seed = plan.seed + (std::uint64_t{phase_.number} << 32) + number_});
-    const std::uint64_t end_ns = phase_.window.end_ns;
+    const std::uint64_t end_ns = phase_.window.load_end_ns();
     std::uint64_t due_ns = schedule.next();
     for (; due_ns < end_ns; due_ns = schedule.next()) {
         const std::uint64_t send_ns = due_ns + last_latency_ns_ * plan.slower_percent / 100;
@@ -131,9 +131,9 @@ void ProducerClient::send_at_full_speed() {
     const std::uint64_t max_bytes = (phase_.max_bytes + producers - 1) / producers;
     // To be slower on purpose, the producer is idle for the last part of the window.
     const Window& window = phase_.window;
-    const std::uint64_t end_ns = window.end_ns - (window.end_ns - window.begin_ns) *
-                                                     plan.slower_percent /
-                                                     (100 + plan.slower_percent);
+    const std::uint64_t end_ns = window.load_end_ns() - (window.load_end_ns() - window.begin_ns) *
+                                                            plan.slower_percent /
+                                                            (100 + plan.slower_percent);
     while (max_bytes == 0 || sent_bytes_in_phase_ < max_bytes) {
         const std::uint64_t now_ns = context_.clock.monotonic_ns();
         if (now_ns >= end_ns || is_stopping_) return;

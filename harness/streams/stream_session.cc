@@ -273,6 +273,18 @@ Result<PhaseReport> StreamSession::run_window(std::uint64_t warmup_ns, std::uint
     return result->report(request_);
 }
 
+Result<PhaseReport> StreamSession::run_turn(std::uint64_t duration_ns) {
+    StreamPhase phase = next_phase(0, duration_ns);
+    phase.window.stop_ns = phase.window.end_ns;
+    phase.window.end_ns += kUntimedWindowNs;
+    auto result = run_phase(phase);
+    if (!result) return result.error();
+    result->phase.window.end_ns =
+        std::max({phase.window.stop_ns, result->tally.last_acknowledged_ns + 1,
+                  result->seen.last_status.last_consumed_ns + 1});
+    return result->report(request_);
+}
+
 Result<PhaseReport> StreamSession::run_backlog() {
     StreamPhase filling = next_phase(0, 0);
     filling.consumes = false;
@@ -327,6 +339,7 @@ Result<PhaseReport> StreamSession::search_max_rate() {
         StreamPhase phase = next_phase(std::min(workload_.warmup_ns, limit_ns / 4),
                                        std::min(workload_.duration_ns, limit_ns));
         phase.rate_per_s = rate_per_s;
+        phase.window.interval_ns = search_interval_ns(phase.window.end_ns - phase.window.begin_ns);
         const auto result = run_phase(phase);
         if (!result) return result.error();
         return result->report(request_);

@@ -35,6 +35,9 @@ public:
     Result<PhaseReport> run_measure();
     // Runs one window of the row's load.  The first failed delivery ends it.
     Result<PhaseReport> run_window(std::uint64_t warmup_ns, std::uint64_t duration_ns);
+    // Offers load for `duration_ns`, and measures until all of it has been acknowledged and
+    // consumed.
+    Result<PhaseReport> run_turn(std::uint64_t duration_ns);
     // Stops the clients, fills in the totals of `write`, and returns what check_streams() needs.
     Result<StreamEvidence> finish(WriteFigures& write);
     // Returns the most by which a worker's clock may have been off, or 0 without workers.

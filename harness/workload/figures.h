@@ -21,11 +21,12 @@ struct SearchStep {
     std::uint64_t p99_ns = 0;          // Of latency_ns.
     std::uint64_t lag_ns = 0;          // How late the last send was.
     std::uint64_t backlog = 0;         // Records that were due and not acknowledged at the end.
-    // How much more backlog the last quarter of the window had than the quarter before, on average.
+    // The lowest backlog of the window's last quarter, minus that of its first quarter.
     std::int64_t backlog_growth = 0;
     bool sustained = false;
-    bool confirms = false;  // Measured again at the rate that was found.
-    Histogram latency_ns;   // From the intended time.
+    bool confirms = false;    // Measured again at the rate that was found.
+    Histogram latency_ns;     // From the intended time.
+    std::string reason = {};  // Why the step passed or failed.  Older bundles lack it.
 };
 
 // What a system costs before anybody uses it.

@@ -38,11 +38,18 @@ Result<PhaseReport> run_with_backlog(LoadSession& session, const LoadRequest& re
     return read;
 }
 
-Result<PhaseReport> run_search(LoadSession& session, const Row& row) {
-    PhasePlan phase{.workload = row.workload};
+Result<PhaseReport> run_search(LoadSession& session, const LoadRequest& request) {
+    const Row& row = request.row;
+    PhasePlan phase{.workload = row.workload,
+                    .interval_ns = search_interval_ns(row.workload.duration_ns)};
     const std::uint64_t start_per_s = row.workload.rate_per_s;
     return search_max_rate(row, start_per_s > 0 ? start_per_s : kSearchStartPerS,
-                           [&](std::uint64_t rate_per_s, bool /*confirms*/) {
+                           [&](std::uint64_t rate_per_s, bool /*confirms*/) -> Result<PhaseReport> {
+                               if (request.is_interrupted && request.is_interrupted()) {
+                                   PhaseReport stopped;
+                                   stopped.first_error = kLoadInterrupted;
+                                   return stopped;
+                               }
                                phase.workload.rate_per_s = rate_per_s;
                                return session.run(phase);
                            });
@@ -55,7 +62,7 @@ Result<PhaseReport> run_measure(LoadSession& session, const LoadRequest& request
         case Measure::kScan:
         case Measure::kRestart:
         case Measure::kTail: return run_window(session, row);
-        case Measure::kMaxRate: return run_search(session, row);
+        case Measure::kMaxRate: return run_search(session, request);
         case Measure::kCatchUp:
         case Measure::kDrain: return run_with_backlog(session, request);
         case Measure::kSteps:
@@ -73,7 +80,11 @@ SearchStep judge_search_step(const PhaseReport& phase, const Row& row, std::uint
     step.achieved_per_s = static_cast<std::uint64_t>(static_cast<double>(write.records) / seconds);
     step.lag_ns = phase.lag_ns;
     step.latency_ns = write.latency_ns;
+    step.latency_ns.merge(write.after_window_ns);
     step.backlog = phase.backlog;
+    if (!phase.read.backlog.empty())
+        step.consumer_lag = phase.read.backlog.back() / std::max(1U, row.workload.readers);
+    step.error = phase.first_error;
     step.due_per_interval =
         static_cast<std::uint64_t>(static_cast<double>(rate_per_s) * seconds) / intervals;
     // What may be in flight at any moment is no growth.
@@ -82,6 +93,12 @@ SearchStep judge_search_step(const PhaseReport& phase, const Row& row, std::uint
 }
 
 }  // namespace
+
+std::uint64_t search_interval_ns(std::uint64_t duration_ns) {
+    constexpr std::uint64_t kWholeSecondNs = 1'000'000'000;
+    if (duration_ns < 30 * kWholeSecondNs) return kWholeSecondNs / 10;
+    return ((duration_ns - 1) / (600 * kWholeSecondNs) + 1) * kWholeSecondNs;
+}
 
 Result<PhaseReport> search_max_rate(const Row& row, std::uint64_t start_per_s,
                                     const RunSearchStep& run_step) {
@@ -92,12 +109,9 @@ Result<PhaseReport> search_max_rate(const Row& row, std::uint64_t start_per_s,
         auto report = run_step(search.next_rate(), search.confirming());
         if (!report) return report;
         last = std::move(*report);
+        if (last.first_error == kLoadInterrupted) break;
         SearchStep& step = steps.emplace_back(judge_search_step(last, row, search.next_rate()));
         step.confirms = search.confirming();
-        // The consumers must keep up too: at the end they lag by less than a second.
-        const auto& lag = last.read.backlog;
-        if (!lag.empty() && lag.back() > search.next_rate() * row.workload.readers)
-            step.sustained = false;
         if (!last.first_error.empty()) break;
         search.observe(step.sustained);
     }
@@ -132,17 +146,12 @@ Result<std::unique_ptr<LoadSession>> begin_turns(System& system, const LoadReque
                              clock);
 }
 
-Result<LoadReport> take_turn(LoadSession& session, const Row& row, std::uint64_t warmup_ns,
-                             std::uint64_t duration_ns) {
-    Row turn = row;
-    turn.workload.warmup_ns = warmup_ns;
+Result<PhaseReport> take_turn(LoadSession& session, const Row& row, std::uint64_t duration_ns) {
+    PhasePlan turn{
+        .workload = row.workload, .read = row.measure == Measure::kTail, .is_turn = true};
+    turn.workload.warmup_ns = 0;
     turn.workload.duration_ns = duration_ns;
-    auto phase = run_window(session, turn);
-    if (!phase) return std::move(phase).error();
-    return LoadReport{.write = std::move(phase->write),
-                      .read = std::move(phase->read),
-                      .journal = {},
-                      .first_error = std::move(phase->first_error)};
+    return session.run(turn);
 }
 
 }  // namespace walrus::harness

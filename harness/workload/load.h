@@ -29,6 +29,7 @@ struct LoadRequest {
     // Just before the system was opened; for its footprint.
     Activity before = {};
     std::uint64_t begin_ns = 0;
+    std::function<bool()> is_interrupted = {};  // A rate search checks it before each step.
 };
 
 struct LoadReport {
@@ -48,6 +49,11 @@ struct LoadReport {
 //   footprint                     one record, then nothing (footprint.h)
 Result<LoadReport> run_load(System& system, const LoadRequest& request, PacedClock& clock);
 
+// The first_error of a load that a signal has ended.
+inline constexpr const char* kLoadInterrupted = "interrupted";
+
+// Returns the interval at which a search step of this length samples its backlog.
+std::uint64_t search_interval_ns(std::uint64_t duration_ns);
 // Searches for the highest sustained rate.  Returns the figures of the last step, which is the
 // confirming one when there is one.
 using RunSearchStep = std::function<Result<PhaseReport>(std::uint64_t rate_per_s, bool confirms)>;
@@ -58,8 +64,7 @@ Result<PhaseReport> search_max_rate(const Row& row, std::uint64_t start_per_s,
 // them.  `system`, `request` and `clock` outlive the session.
 Result<std::unique_ptr<LoadSession>> begin_turns(System& system, const LoadRequest& request,
                                                  PacedClock& clock);
-// The next one; its warm-up and its window are as long as it says.
-Result<LoadReport> take_turn(LoadSession& session, const Row& row, std::uint64_t warmup_ns,
-                             std::uint64_t duration_ns);
+// Offers load for `duration_ns`, and measures until all of it has been acknowledged and read.
+Result<PhaseReport> take_turn(LoadSession& session, const Row& row, std::uint64_t duration_ns);
 
 }  // namespace walrus::harness

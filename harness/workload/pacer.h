@@ -20,7 +20,8 @@ class ClosedPacer {
 public:
     static constexpr bool kScheduled = false;
 
-    ClosedPacer(const WriterPlan& plan, PacedClock&, WriterReport&) : end_ns_(plan.window.end_ns) {}
+    ClosedPacer(const WriterPlan& plan, PacedClock&, WriterReport&)
+        : end_ns_(plan.window.load_end_ns()) {}
 
     bool wait(std::uint64_t now_ns, std::uint64_t& due_ns) const {
         due_ns = now_ns;
@@ -41,15 +42,15 @@ public:
 
     bool wait(std::uint64_t now_ns, std::uint64_t& due_ns) {
         due_ns = now_ns;
-        if (now_ns >= plan_.window.end_ns) return false;
+        if (now_ns >= plan_.window.load_end_ns()) return false;
         if (left_ == 0) {
-            const std::uint64_t end_ns = plan_.window.end_ns;
+            const std::uint64_t end_ns = plan_.window.load_end_ns();
             clock_.wait_until(std::min(now_ns + plan_.bursts.pause_ns, end_ns));
             due_ns = clock_.monotonic_ns();
             left_ = burst_ = next_burst();
         }
         left_ -= std::min<std::uint64_t>(left_, plan_.batch);
-        return due_ns < plan_.window.end_ns;
+        return due_ns < plan_.window.load_end_ns();
     }
 
 private:
@@ -73,23 +74,23 @@ public:
     OpenPacer(const WriterPlan& plan, PacedClock& clock, WriterReport& report)
         : plan_(plan), clock_(clock), report_(report), schedule_(plan.schedule) {
         const Window& window = plan.window;
-        report.due.resize((window.end_ns - window.begin_ns + window.interval_ns - 1) /
+        report.due.resize((window.load_end_ns() - window.begin_ns + window.interval_ns - 1) /
                           window.interval_ns);
     }
 
     bool wait(std::uint64_t now_ns, std::uint64_t& due_ns) {
         due_ns = schedule_.next();
         // The kernel's clock and ours may differ by a little: an early return is not the moment.
-        while (now_ns < due_ns && due_ns < plan_.window.end_ns) {
+        while (now_ns < due_ns && due_ns < plan_.window.load_end_ns()) {
             clock_.wait_until(due_ns);
             now_ns = clock_.monotonic_ns();
         }
-        if (due_ns < plan_.window.end_ns && now_ns < plan_.window.end_ns) {
+        if (due_ns < plan_.window.load_end_ns() && now_ns < plan_.window.end_ns) {
             count(due_ns);
             return true;
         }
-        if (due_ns < plan_.window.end_ns) report_.lag_ns = plan_.window.end_ns - due_ns;
-        for (; due_ns < plan_.window.end_ns; due_ns = schedule_.next()) {
+        if (due_ns < plan_.window.load_end_ns()) report_.lag_ns = plan_.window.end_ns - due_ns;
+        for (; due_ns < plan_.window.load_end_ns(); due_ns = schedule_.next()) {
             count(due_ns);
             report_.unsent_at_end += plan_.batch;
         }

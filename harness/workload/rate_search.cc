@@ -1,25 +1,47 @@
 #include "harness/workload/rate_search.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
-#include <numeric>
+#include <span>
 #include <utility>
 
+#include "harness/driver/settings.h"
 #include "walrus/base/assert.h"
 
 namespace walrus::harness {
 namespace {
 
-// How far below a rate that was not confirmed the search goes on.
-constexpr double kStepDown = 0.95;
 constexpr std::size_t kLeastIntervals = 4;
-constexpr std::uint64_t kTolerance = 100;  // One in so many records due.
 
-// Of backlog[begin, end).
-double mean_of(const std::vector<std::int64_t>& backlog, std::size_t begin, std::size_t end) {
-    const auto from = backlog.begin() + static_cast<std::ptrdiff_t>(begin);
-    const auto to = backlog.begin() + static_cast<std::ptrdiff_t>(end);
-    const std::int64_t sum = std::accumulate(from, to, std::int64_t{0});
-    return static_cast<double>(sum) / static_cast<double>(end - begin);
+std::int64_t records_due_in(std::uint64_t ns, const StepObservation& step) {
+    return static_cast<std::int64_t>(static_cast<double>(step.rate_per_s) *
+                                     static_cast<double>(ns) / 1e9);
+}
+
+// Returns the growth of the lowest backlog from the first quarter to the last.  Jitter and pauses
+// raise the peaks of a backlog, but only overload keeps it from falling again.
+std::int64_t growth_of_backlog(const StepObservation& step) {
+    const std::span backlog(step.backlog);
+    const std::size_t quarter = backlog.size() / 4;
+    // Without a warm-up, the backlog first has to grow to the records that are always in flight.
+    const std::int64_t in_flight = records_due_in(step.latency_ns.min(), step);
+    return std::max(in_flight, std::ranges::min(backlog.last(quarter))) -
+           std::max(in_flight, std::ranges::min(backlog.first(quarter)));
+}
+
+// Returns the growth that jitter explains.  That is a tenth of the latency bound, or as much as the
+// backlog also fell.  Both are capped, so that a generous bound does not hide an overload.
+std::int64_t tolerated_growth(const StepObservation& step, std::uint64_t p99_bound_ns) {
+    std::int64_t peak = 0;
+    std::int64_t largest_fall = 0;
+    for (const std::int64_t backlog : step.backlog) {
+        peak = std::max(peak, backlog);
+        largest_fall = std::max(largest_fall, peak - backlog);
+    }
+    const auto due = static_cast<std::int64_t>(step.due_per_interval * step.backlog.size());
+    return std::max(std::clamp(records_due_in(p99_bound_ns / 10, step), due / 100, due / 30),
+                    std::min(largest_fall, due / 10));
 }
 
 }  // namespace
@@ -29,6 +51,8 @@ RateSearch::RateSearch(const RateSearchPlan& plan)
 
 void RateSearch::observe(bool sustained) {
     WALRUS_ASSERT(!over_);
+    repeating_ = !sustained && !repeating_;
+    if (repeating_) return;
     ++steps_;
     if (confirming_ && sustained) {
         found_ = rate_;
@@ -43,7 +67,8 @@ void RateSearch::observe(bool sustained) {
     if (!sustained && sustained_ >= rate_) {
         // It was sustained once and is not any more: what was known below it is in doubt, too.
         sustained_ = 0;
-        doubted_ = true;
+        step_down_ = step_down_after_doubt_;
+        step_down_after_doubt_ = std::max(0.5, step_down_ * step_down_);
     }
     choose_next();
     if (steps_ >= plan_.most_steps) over_ = true;
@@ -57,8 +82,8 @@ void RateSearch::choose_next() {
             return;
         }
     } else if (sustained_ == 0) {
-        rate_ = static_cast<std::uint64_t>(static_cast<double>(unsustained_) *
-                                           (doubted_ ? kStepDown : 0.5));
+        rate_ = static_cast<std::uint64_t>(static_cast<double>(unsustained_) * step_down_);
+        step_down_ = std::max(0.5, step_down_ * step_down_);
         over_ = rate_ == 0;
         return;
     } else {
@@ -82,16 +107,31 @@ SearchStep judge_step(const StepObservation& step, std::uint64_t p99_bound_ns,
     judged.lag_ns = step.lag_ns;
     judged.p99_ns = step.latency_ns.quantile(0.99);
     judged.latency_ns = step.latency_ns;
-    const std::size_t intervals = step.backlog.size();
-    if (intervals < kLeastIntervals) return judged;
+    if (!step.error.empty() || step.backlog.size() < kLeastIntervals) {
+        judged.reason = step.error.empty() ? "the step was too short to judge" : step.error;
+        return judged;
+    }
     judged.backlog = static_cast<std::uint64_t>(std::max<std::int64_t>(0, step.backlog.back()));
-    const std::size_t quarter = intervals / 4;
-    const std::size_t last = intervals - quarter;
-    judged.backlog_growth = static_cast<std::int64_t>(mean_of(step.backlog, last, intervals) -
-                                                      mean_of(step.backlog, last - quarter, last));
-    const std::uint64_t allowed = std::max(slack, step.due_per_interval * quarter / kTolerance);
-    judged.sustained = step.latency_ns.count() > 0 && judged.p99_ns <= p99_bound_ns &&
-                       judged.backlog_growth <= static_cast<std::int64_t>(allowed);
+    judged.backlog_growth = growth_of_backlog(step);
+    const auto growth =
+        static_cast<std::uint64_t>(std::max<std::int64_t>(0, judged.backlog_growth));
+    const auto tolerated =
+        std::max(slack, static_cast<std::uint64_t>(tolerated_growth(step, p99_bound_ns)));
+    if (step.latency_ns.count() == 0) {
+        judged.reason = "no record was acknowledged";
+    } else if (judged.p99_ns > p99_bound_ns) {
+        judged.reason = fmt::format("p99 is above the limit of {}", format_duration(p99_bound_ns));
+    } else if (growth > tolerated) {
+        judged.reason = fmt::format("the backlog grew by {} records, and the limit is {}",
+                                    format_count(growth), format_count(tolerated));
+    } else if (step.consumer_lag > step.rate_per_s) {
+        judged.reason = fmt::format("the consumers lag by {} records, which is more than a second",
+                                    format_count(step.consumer_lag));
+    } else {
+        judged.sustained = true;
+        judged.reason = fmt::format("p99 is within {}, and the backlog is steady",
+                                    format_duration(p99_bound_ns));
+    }
     return judged;
 }
 

@@ -3,9 +3,12 @@
 //   grow: double from the start until a step is not sustained (or halve until one is)
 //   bisect: between the highest sustained and the lowest unsustained rate, to within the precision
 //   confirm: the rate that was found once more, in a step of its own; when it fails, lower
+//
+// A step that fails is repeated, and only a second failure counts against its rate.
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "harness/workload/figures.h"
@@ -15,8 +18,8 @@ namespace walrus::harness {
 struct RateSearchPlan {
     std::uint64_t start_per_s = 1'000;
     std::uint64_t most_per_s = 1'000'000'000;
-    double precision = 0.05;  // Ends when the unsustained rate is at most this much higher.
-    std::uint32_t most_steps = 32;
+    double precision = 0.05;        // Ends when the unsustained rate is at most this much higher.
+    std::uint32_t most_steps = 32;  // Repetitions of failed steps do not count.
 };
 
 // Used by one thread at a time.
@@ -44,7 +47,10 @@ private:
     std::uint64_t found_ = 0;
     std::uint32_t steps_ = 0;
     bool confirming_ = false;
-    bool doubted_ = false;  // A rate that had been sustained was not, later.
+    bool repeating_ = false;
+    // The factor for the next rate while none is known to be sustained.
+    double step_down_ = 0.5;
+    double step_down_after_doubt_ = 0.95;  // It shrinks with each confirmation that fails.
     bool over_ = false;
 };
 
@@ -56,11 +62,13 @@ struct StepObservation {
     Histogram latency_ns;
     std::vector<std::int64_t> backlog;  // Records due and not acknowledged, by interval.
     std::uint64_t due_per_interval = 0;
+    std::uint64_t consumer_lag = 0;  // Records per consumer group, at the end.
+    std::string error = {};
 };
 
-// Judges it: sustained when p99 is within the bound and the backlog of the last quarter is not
-// larger than that of the quarter before, within one in a hundred of the records due meanwhile (or
-// `slack` records, if that is more).  At least four intervals are needed.
+// Judges a step, and states the reason.  The rate is sustained if p99 is within the bound, the
+// consumers lag by at most a second, and the backlog does not grow by more than jitter explains.
+// A growth of `slack` records is always tolerated.  At least four intervals are needed.
 SearchStep judge_step(const StepObservation& step, std::uint64_t p99_bound_ns, std::uint64_t slack);
 
 }  // namespace walrus::harness

@@ -6,6 +6,8 @@
 #include <cmath>
 #include <functional>
 
+#include "walrus/base/random.h"
+
 namespace walrus::harness {
 namespace {
 
@@ -45,16 +47,16 @@ TEST(RateSearch, FindsTheCapacityFromBelowAndFromAbove) {
             EXPECT_GE(static_cast<double>(outcome.found) * 1.05 + 1, static_cast<double>(capacity))
                 << "from " << start;
             EXPECT_EQ(outcome.confirmations, 1u);
-            EXPECT_LT(outcome.steps, 32u);
+            EXPECT_LT(outcome.steps, 64u);
         }
     }
 }
 
 TEST(RateSearch, ARateThatIsNotConfirmedIsNotFound) {
-    // Sustains 10,000 while it is fresh, and 8,000 from the ninth step on.
+    // Sustains 10,000 while it is fresh, and 8,000 from the 13th step on.
     const Found outcome =
         search({.start_per_s = 1'000}, [](std::uint64_t rate, std::uint32_t step) {
-            return rate <= (step < 8 ? 10'000u : 8'000u);
+            return rate <= (step < 12 ? 10'000u : 8'000u);
         });
     EXPECT_LE(outcome.found, 8'000u);
     EXPECT_GE(outcome.found, 7'200u);
@@ -73,6 +75,15 @@ TEST(RateSearch, EndsAtTheHighestRateAllowedAndAfterTheMostSteps) {
     const Found cut = search({.start_per_s = 1, .most_steps = 5}, always);
     EXPECT_EQ(cut.steps, 5u);
     EXPECT_EQ(cut.found, 0u);  // Never confirmed.
+}
+
+TEST(RateSearch, OneFailedStepIsNoCeiling) {
+    for (std::uint32_t unlucky = 0; unlucky < 20; ++unlucky) {
+        const Found outcome = search({}, [&](std::uint64_t rate, std::uint32_t step) {
+            return rate <= 50'000 && step != unlucky;
+        });
+        EXPECT_EQ(outcome.found, 50'000u) << "step " << unlucky;
+    }
 }
 
 // Eight intervals of 100 ms at 10,000 records/s.
@@ -103,7 +114,8 @@ TEST(JudgeStep, AGrowingBacklogIsOverloadEvenWithinTheBound) {
     }
     const SearchStep judged = judge_step(step, 1'000 * kMillisecond, 1);
     EXPECT_FALSE(judged.sustained);
-    EXPECT_EQ(judged.backlog_growth, 100);
+    EXPECT_EQ(judged.backlog_growth, 290);
+    EXPECT_EQ(judged.reason, "the backlog grew by 290 records, and the limit is 266");
 }
 
 TEST(JudgeStep, ABacklogOfTheFirstHalfThatIsWorkedOffIsForgiven) {
@@ -117,6 +129,41 @@ TEST(JudgeStep, ATailBeyondTheBoundIsNotSustained) {
     for (int i = 0; i < 200; ++i) step.latency_ns.record(50 * kMillisecond);
     EXPECT_FALSE(judge_step(step, 10 * kMillisecond, 1).sustained);
     EXPECT_TRUE(judge_step(step, 60 * kMillisecond, 1).sustained);
+}
+
+// Returns four seconds at 10,000 records/s, with a latency between 20 and 200 ms.  Each interval
+// leaves `excess` more records unacknowledged.
+StepObservation jittery_step(std::uint64_t seed, std::uint64_t excess) {
+    SeededRandom random(seed);
+    StepObservation step;
+    step.rate_per_s = 10'000;
+    step.due_per_interval = 1'000;
+    for (std::uint64_t i = 0; i < 40; ++i) {
+        const std::uint64_t backlog = 200 + random.below(1'800) + excess * i;
+        step.backlog.push_back(static_cast<std::int64_t>(backlog));
+        step.latency_ns.record(backlog * kMillisecond / 10);
+    }
+    return step;
+}
+
+TEST(JudgeStep, JitterIsNotOverloadAndDoesNotHideIt) {
+    for (std::uint64_t seed = 1; seed <= 200; ++seed) {
+        for (const std::uint64_t bound_ms : {250u, 5'000u, 3'600'000u}) {
+            EXPECT_TRUE(judge_step(jittery_step(seed, 0), bound_ms * kMillisecond, 1).sustained)
+                << "seed " << seed;
+            EXPECT_FALSE(judge_step(jittery_step(seed, 100), bound_ms * kMillisecond, 1).sustained)
+                << "seed " << seed;
+        }
+    }
+}
+
+TEST(JudgeStep, LaggingConsumersAndErrorsAreReasons) {
+    StepObservation step = steady_step();
+    step.consumer_lag = 10'001;
+    EXPECT_TRUE(judge_step(step, 10 * kMillisecond, 1).reason.starts_with("the consumers lag"));
+    step = steady_step();
+    step.error = "disk full";
+    EXPECT_FALSE(judge_step(step, 10 * kMillisecond, 1).sustained);
 }
 
 TEST(JudgeStep, TooLittleToJudgeIsNotSustained) {

@@ -62,7 +62,7 @@ private:
 
     void count(Bytes record, std::uint64_t sent_ns) {
         const std::uint64_t now_ns = tools_.clock.monotonic_ns();
-        progress_ns_ = now_ns;
+        progress_ns_ = report_.last_read_ns = now_ns;
         ++report_.total;
         if (now_ns < plan_.window.begin_ns) ++report_.records_before;
         if (!plan_.window.contains(now_ns)) return;

@@ -38,7 +38,8 @@ struct ReaderReport {
     std::uint64_t bytes = 0;
     std::uint64_t total = 0;           // Records ever read.
     std::uint64_t records_before = 0;  // Read before the window.
-    std::uint64_t caught_up_ns = 0;    // When it first found nothing more to read; 0: never.
+    std::uint64_t last_read_ns = 0;
+    std::uint64_t caught_up_ns = 0;  // When it first found nothing more to read; 0: never.
     // Of records sent and read within the window, from the send time they carry.
     Histogram latency_ns;
     std::vector<std::uint64_t> series;  // Records read per interval of the window.

@@ -1,6 +1,7 @@
 // Recorder: sorts what happened to appends into a writer's report.  Private to the writers.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 
 #include "harness/workload/latency_series.h"
@@ -43,6 +44,7 @@ public:
         } else {
             latency_.record(times.end_ns, times.end_ns - times.begin_ns);
         }
+        report_.last_acknowledged_ns = std::max(report_.last_acknowledged_ns, times.end_ns);
         ++report_.appends;
         report_.records += plan_.batch;
     }

@@ -184,6 +184,8 @@ Window LoadSession::window_for(const PhasePlan& phase, std::uint64_t start_ns) c
             intervals_in(workload.duration_ns, kMostIntervals * kSecondNs);
         window.interval_ns = seconds * kSecondNs;
     }
+    if (phase.interval_ns > 0) window.interval_ns = phase.interval_ns;
+    if (phase.is_turn) window.stop_ns = std::exchange(window.end_ns, window.end_ns + kNoDeadlineNs);
     return window;
 }
 
@@ -214,18 +216,9 @@ WriterPlan LoadSession::plan_for(const Workload& workload, std::uint32_t writer,
     return plan;
 }
 
-Result<PhaseReport> LoadSession::run(const PhasePlan& phase) {
-    auto readers = Readers::make(system_, phase);
-    if (!readers) return std::move(readers).error();
-    const std::uint32_t topics = topics_read(phase.workload);
-    const std::uint64_t acked_before_phase = acknowledged_in(topics);
-    ReadTarget target = phase.write ? kTargetUnknown : acked_before_phase;
-    LatencySeries latency;
-    const std::vector<pid_t> servers =
-        plan_.watches_machine ? system_.processes() : std::vector<pid_t>();
-    Observation begin = observe_load(plan_, servers);
-    const std::uint64_t start_ns = clock_.monotonic_ns() + kStartDelayNs;
-    const Window window = window_for(phase, start_ns);
+std::vector<std::thread> LoadSession::start_writers(const PhasePlan& phase, const Window& window,
+                                                    std::uint64_t start_ns,
+                                                    LatencySeries& latency) {
     std::vector<std::thread> writer_threads;
     for (std::uint32_t i = 0; phase.write && i < writers_.size(); ++i) {
         writers_[i].plan = plan_for(phase.workload, i, window, start_ns);
@@ -243,6 +236,37 @@ Result<PhaseReport> LoadSession::run(const PhasePlan& phase) {
             writer.finished_ns = clock_.monotonic_ns();
         });
     }
+    return writer_threads;
+}
+
+std::uint64_t LoadSession::end_of_turn(const Window& window, const Readers& readers) const {
+    std::uint64_t end_ns = window.stop_ns;
+    for (const Writer& writer : writers_)
+        end_ns = std::max(end_ns, writer.report.last_acknowledged_ns + 1);
+    for (const Readers::One& one : readers.all)
+        end_ns = std::max(end_ns, one.report.last_read_ns + 1);
+    return end_ns;
+}
+
+Result<PhaseReport> LoadSession::run(const PhasePlan& phase) {
+    const std::uint32_t topics = topics_read(phase.workload);
+    std::shared_ptr<Readers> readers = std::exchange(turn_readers_, nullptr);
+    const std::uint64_t already_read = readers ? acknowledged_in(topics) : 0;
+    if (!readers) {
+        auto created = Readers::make(system_, phase);
+        if (!created) return std::move(created).error();
+        readers = std::make_shared<Readers>(std::move(*created));
+    }
+    if (phase.is_turn) turn_readers_ = readers;
+    const std::uint64_t acked_before_phase = acknowledged_in(topics) - already_read;
+    ReadTarget target = phase.write ? kTargetUnknown : acked_before_phase;
+    LatencySeries latency;
+    const std::vector<pid_t> servers =
+        plan_.watches_machine ? system_.processes() : std::vector<pid_t>();
+    Observation begin = observe_load(plan_, servers);
+    const std::uint64_t start_ns = clock_.monotonic_ns() + kStartDelayNs;
+    Window window = window_for(phase, start_ns);
+    std::vector<std::thread> writer_threads = start_writers(phase, window, start_ns, latency);
     const ReaderPlan reader_plan{.window = window,
                                  .run_id = plan_.run_id,
                                  .writers = static_cast<std::uint32_t>(writers_.size()),
@@ -261,14 +285,15 @@ Result<PhaseReport> LoadSession::run(const PhasePlan& phase) {
     if (is_timed(phase)) {
         clock_.wait_until(window.begin_ns);
         begin = observe_load(plan_, servers);
-        clock_.wait_until(window.end_ns);
+        clock_.wait_until(window.load_end_ns());
         end = observe_load(plan_, servers);
     }
     for (std::thread& thread : writer_threads) thread.join();
-    target.store(acknowledged_in(topics), std::memory_order_release);
+    target.store(acknowledged_in(topics) - already_read, std::memory_order_release);
     for (std::thread& thread : reader_threads) thread.join();
     if (!is_timed(phase)) end = observe_load(plan_, servers);
     ++phases_;
+    if (phase.is_turn) window.end_ns = end_of_turn(window, *readers);
 
     PhaseReport report;
     report.write.activity = activity_between(begin.activity, end.activity);
@@ -288,7 +313,7 @@ Result<PhaseReport> LoadSession::run(const PhasePlan& phase) {
 void LoadSession::collect_writes(const PhasePlan& phase, const Window& window,
                                  const LatencySeries& latency, PhaseReport& report) const {
     WriteFigures& total = report.write;
-    total.window_ns = phase.workload.duration_ns;
+    total.window_ns = window.end_ns - window.begin_ns;
     if (!is_timed(phase)) {
         const auto last = std::ranges::max_element(writers_, {}, &Writer::finished_ns);
         total.window_ns = std::max<std::uint64_t>(1, last->finished_ns - window.begin_ns);

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "harness/driver/driver.h"
@@ -36,6 +37,10 @@ struct PhasePlan {
     bool write = true;
     bool read = false;  // workload.readers of them.
     bool until_caught_up = false;
+    // The phase is a turn of the gate.  Its window lasts until all its records have been
+    // acknowledged and read, and its readers continue from the previous turn.
+    bool is_turn = false;
+    std::uint64_t interval_ns = 0;  // The interval of the series.  With 0, the duration decides.
 };
 
 struct PhaseReport {
@@ -82,12 +87,17 @@ private:
                         std::uint64_t start_ns) const;
     void collect_writes(const PhasePlan& phase, const Window& window, const LatencySeries& latency,
                         PhaseReport& report) const;
+    // Returns the moment at which the work of a turn was complete.
+    std::uint64_t end_of_turn(const Window& window, const Readers& readers) const;
+    std::vector<std::thread> start_writers(const PhasePlan& phase, const Window& window,
+                                           std::uint64_t start_ns, LatencySeries& latency);
     void collect_backlog(PhaseReport& report) const;
 
     System& system_;
     const SessionPlan plan_;
     PacedClock& clock_;
     std::vector<Writer> writers_;
+    std::shared_ptr<Readers> turn_readers_;
     std::uint32_t phases_ = 0;
 };
 

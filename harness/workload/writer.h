@@ -47,7 +47,8 @@ struct WriterReport {
     std::uint64_t records = 0;
     std::uint64_t records_before = 0;    // Acknowledged before it.
     std::uint64_t in_flight_at_end = 0;  // Records sent and not acknowledged when it ended.
-    Status status;                       // The first failed append; the writer stops there.
+    std::uint64_t last_acknowledged_ns = 0;
+    Status status;  // The first failed append; the writer stops there.
 
     // Open loop only; `due` counts records whose moment lies in an interval of the window.
     Histogram delay_ns;    // From the due moment to the call, of sends within the window.

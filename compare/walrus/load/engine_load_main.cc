@@ -5,14 +5,18 @@
 //
 //   open DIRECTORY CLASS BACKEND NAME=NUMBER ...   ready PID
 //   append RECORDS BYTES                           done RECORDS NANOSECONDS 0
-//   load KIND NAME=NUMBER ...                      done RECORDS NANOSECONDS MEDIAN_LATENCY
+//   load KIND NAME=NUMBER ...                      done RECORDS NANOSECONDS MEDIAN_LATENCY all NS
+//   COUNT ...
 //
+// A load lasts until all its appends are acknowledged.  The pairs after "all" are the histogram of
+// their latencies.  A closed load has latencies only with timed=1.
 // KIND is closed, window or open.  "error TEXT" answers what went wrong.  It ends with its input.
 #include <sys/prctl.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <atomic>
+#include <bit>
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>
@@ -40,10 +44,42 @@ constexpr std::uint64_t kPreparedWithinNs = 30'000'000'000;
 constexpr std::uint64_t kSecondNs = 1'000'000'000;
 constexpr std::size_t kSizes = 64;  // Of records whose size is drawn.
 
+// Counts latencies, which it rounds to their eight highest bits.
+class Latencies {
+public:
+    void record(std::uint64_t ns) {
+        const auto shift = static_cast<std::uint64_t>(std::bit_width(ns / kRow));
+        ++counts_[shift * kRow + (ns >> shift)];
+    }
+
+    void add(const Latencies& other) {
+        for (std::size_t i = 0; i < counts_.size(); ++i) counts_[i] += other.counts_[i];
+    }
+
+    // Returns "MEDIAN all NS COUNT ...".
+    std::string text() const {
+        std::uint64_t total = 0, below = 0, median_ns = 0;
+        for (const std::uint64_t count : counts_) total += count;
+        std::ostringstream pairs;
+        for (std::size_t i = 0; i < counts_.size(); ++i) {
+            if (counts_[i] == 0) continue;
+            const std::uint64_t ns = (i % kRow) << (i / kRow);
+            if (below <= total / 2) median_ns = ns;
+            below += counts_[i];
+            pairs << ' ' << ns << ' ' << counts_[i];
+        }
+        return std::to_string(median_ns) + " all" + pairs.str();
+    }
+
+private:
+    static constexpr std::uint64_t kRow = 256;
+    std::vector<std::uint64_t> counts_ = std::vector<std::uint64_t>(57 * kRow);
+};
+
 struct Done {
     std::uint64_t records = 0;
     std::uint64_t ns = 0;
-    std::uint64_t median_ns = 0;  // From the moment a record was due; of open loads.
+    std::string latencies = "0";
 };
 
 // "writers=4 batch=1": what is not given is 0.
@@ -131,11 +167,13 @@ public:
         } else {
             write_in_flight(stop);
         }
+        finished_ns_ = now_ns();
     }
 
     std::uint64_t records() const { return records_.load(std::memory_order_relaxed); }
     const Status& status() const { return status_; }
-    const std::vector<std::uint64_t>& latencies_ns() const { return latencies_ns_; }
+    const Latencies& latencies() const { return latencies_; }
+    std::uint64_t finished_ns() const { return finished_ns_; }
 
 private:
     const std::string& next_topic() { return load_.topics[(index_ + sent_) % load_.topics.size()]; }
@@ -150,9 +188,10 @@ private:
 
     void write_one_by_one(const std::atomic<bool>& stop) {
         const std::uint64_t slower = load_["slower_percent"];
+        const bool timed = load_["timed"] != 0;
         const bool plain = batch_ == 1 && load_.payloads.size() == 1;
         for (; !stop.load(std::memory_order_relaxed); ++sent_) {
-            const std::uint64_t begin_ns = slower == 0 ? 0 : now_ns();
+            const std::uint64_t begin_ns = slower == 0 && !timed ? 0 : now_ns();
             const auto appended = plain         ? log_.append(next_topic(), load_.payloads.front())
                                   : batch_ == 1 ? log_.append(next_topic(), next_batch().front())
                                                 : log_.append_batch(next_topic(), next_batch());
@@ -161,6 +200,7 @@ private:
                 return;
             }
             records_.fetch_add(batch_, std::memory_order_relaxed);
+            if (timed) latencies_.record(now_ns() - begin_ns);
             if (slower > 0) burn((now_ns() - begin_ns) * slower / 100);
         }
     }
@@ -180,7 +220,9 @@ private:
         // By default the kernel may wake a sleeper 50 us late.
         if (open) ::prctl(PR_SET_TIMERSLACK, 1UL, 0UL, 0UL, 0UL);
         std::uint64_t last_ns = now_ns();
-        for (; status_ && !stop.load(std::memory_order_relaxed); ++sent_) {
+        for (; status_; ++sent_) {
+            // An open load also sends the appends that became due during a stall.
+            if (open ? due_ns(sent_) >= load_.end_ns : stop.load(std::memory_order_relaxed)) break;
             Flight& flight = flights[sent_ % places];
             // A full window is refilled by a quarter at once, not one by one.
             if (!open && flight.pending.load(std::memory_order_acquire)) {
@@ -202,7 +244,7 @@ private:
     std::uint64_t due_ns(std::uint64_t append) const {
         const double appends = static_cast<double>(append * load_["writers"] + index_);
         const double per_s = static_cast<double>(load_["rate_per_s"]) / static_cast<double>(batch_);
-        return start_ns_ + static_cast<std::uint64_t>(appends * kSecondNs / per_s);
+        return load_.begin_ns + static_cast<std::uint64_t>(appends * kSecondNs / per_s);
     }
 
     void send(Flight& flight) {
@@ -222,9 +264,8 @@ private:
         land(flight);
         if (status_ && !flight.status) status_ = flight.status;
         if (flight.due_ns == 0) return;  // Never sent.
-        latency_ns_ = flight.acked_ns - flight.due_ns;
-        const bool counts = flight.due_ns >= load_.begin_ns && flight.due_ns < load_.end_ns;
-        if (counts && load_.kind == "open") latencies_ns_.push_back(latency_ns_);
+        latency_ns_ = std::max(flight.acked_ns, flight.due_ns) - flight.due_ns;
+        latencies_.record(latency_ns_);
         flight.due_ns = 0;
     }
 
@@ -232,23 +273,16 @@ private:
     const Load& load_;
     const std::uint64_t index_;
     const std::uint64_t batch_;
-    const std::uint64_t start_ns_ = now_ns();
     // On a cache line of its own: writers do not slow each other down by counting.
     alignas(64) std::atomic<std::uint64_t> records_{0};
     alignas(64) Status status_;
     std::uint64_t sent_ = 0;
     std::uint64_t next_payload_ = 0;
     std::uint64_t latency_ns_ = 0;  // Of the append that was harvested last.
-    std::vector<std::uint64_t> latencies_ns_;
+    std::uint64_t finished_ns_ = 0;
+    Latencies latencies_;
     std::vector<Bytes> batch_records_;
 };
-
-std::uint64_t median(std::vector<std::uint64_t> values) {
-    if (values.empty()) return 0;
-    const auto middle = values.begin() + static_cast<std::ptrdiff_t>(values.size() / 2);
-    std::nth_element(values.begin(), middle, values.end());
-    return *middle;
-}
 
 class Engine {
 public:
@@ -289,7 +323,6 @@ public:
         return Done{.records = records, .ns = now_ns() - begin_ns};
     }
 
-    // What is acknowledged in the window after the warm-up counts.
     Result<Done> load(std::istream& order) {
         Load load;
         order >> load.kind;
@@ -327,37 +360,34 @@ private:
     }
 
     Result<Done> run(Load& load) {
-        load.begin_ns = now_ns() + load["warmup_ns"];
-        load.end_ns = load.begin_ns + load["duration_ns"];
         std::atomic<bool> stop = false;
         std::vector<std::unique_ptr<Writer>> writers;
         for (std::uint64_t i = 0; i < load["writers"]; ++i) {
             writers.push_back(std::make_unique<Writer>(*log_, load, i));
         }
+        // Starting the threads is not part of the load.
+        load.begin_ns = now_ns() + 1'000'000 + 50'000 * writers.size();
+        load.end_ns = load.begin_ns + load["duration_ns"];
         std::vector<std::thread> threads;
         for (const auto& writer : writers) {
-            threads.emplace_back([&writer = *writer, &stop] { writer.run(stop); });
+            threads.emplace_back([&writer = *writer, &load, &stop] {
+                nap_until(load.begin_ns);
+                writer.run(stop);
+            });
         }
-        const auto total = [&] {
-            std::uint64_t records = 0;
-            for (const auto& writer : writers) records += writer->records();
-            return records;
-        };
-        nap_until(load.begin_ns);
-        const Done begin{.records = total(), .ns = now_ns()};
         nap_until(load.end_ns);
-        const Done end{.records = total(), .ns = now_ns()};
         stop = true;
         for (std::thread& thread : threads) thread.join();
-        std::vector<std::uint64_t> latencies_ns;
+        Latencies latencies;
+        std::uint64_t records = 0, finished_ns = load.end_ns;
         for (const auto& writer : writers) {
             if (!writer->status()) return writer->status().error();
-            latencies_ns.insert(latencies_ns.end(), writer->latencies_ns().begin(),
-                                writer->latencies_ns().end());
+            records += writer->records();
+            finished_ns = std::max(finished_ns, writer->finished_ns());
+            latencies.add(writer->latencies());
         }
-        return Done{.records = end.records - begin.records,
-                    .ns = end.ns - begin.ns,
-                    .median_ns = median(std::move(latencies_ns))};
+        return Done{
+            .records = records, .ns = finished_ns - load.begin_ns, .latencies = latencies.text()};
     }
 
     std::unique_ptr<walrus::wal::Wal> log_;
@@ -378,7 +408,7 @@ void obey(Engine& engine, const std::string& line) {
     }
     const auto done = verb == "append" ? engine.append(order) : engine.load(order);
     answer(done ? "done " + std::to_string(done->records) + " " + std::to_string(done->ns) + " " +
-                      std::to_string(done->median_ns)
+                      done->latencies
                 : "error " + done.error().to_string());
 }
 

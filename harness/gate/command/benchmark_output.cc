@@ -83,7 +83,7 @@ Result<Figures> parse_google_benchmark(std::string_view text) {
         begin = end;
     }
     Figures all = std::move(by_aggregate[""]);
-    for (const char* aggregate : {"median", "mean"}) {
+    for (const char* aggregate : {"mean", "median"}) {
         for (BenchmarkFigure& figure : by_aggregate[aggregate]) {
             if (std::ranges::count(all, figure.title(), &BenchmarkFigure::title) > 0) continue;
             all.push_back(std::move(figure));
@@ -246,7 +246,16 @@ Result<Figures> parse_jmh(std::string_view text) {
     return figures;
 }
 
-// Replaces the figures of the same name with their median, or with an error among them.
+// Returns all work over all time for a speed, so that pauses count, and otherwise the median.
+double value_of_repetitions(FigureUnit unit, const std::vector<double>& values) {
+    if (unit != FigureUnit::kInverseSeconds && unit != FigureUnit::kOperationsPerSecond)
+        return median(values);
+    double seconds = 0;
+    for (const double per_second : values) seconds += 1 / per_second;
+    return static_cast<double>(values.size()) / seconds;
+}
+
+// Replaces the figures of the same name with one figure, or with an error among them.
 Figures merge_repetitions(const Figures& all) {
     Figures merged;
     std::vector<std::vector<double>> values;
@@ -262,7 +271,8 @@ Figures merge_repetitions(const Figures& all) {
             kept.error = "its repetitions have different units";
     }
     for (std::size_t i = 0; i < merged.size(); ++i) {
-        if (merged[i].error.empty()) merged[i].value = median(values[i]);
+        if (merged[i].error.empty())
+            merged[i].value = value_of_repetitions(merged[i].unit, values[i]);
     }
     return merged;
 }

@@ -21,7 +21,7 @@ FigureLines parsed_lines(OutputFormat format, std::string_view text) {
     return lines;
 }
 
-TEST(BenchmarkOutput, GoogleBenchmarkGivesTheMedianOfTheTimeThatTheBenchmarkAsksFor) {
+TEST(BenchmarkOutput, GoogleBenchmarkGivesTheMeanOfTheTimeThatTheBenchmarkAsksFor) {
     const std::string text = R"(starting {
 { not JSON }
 {"benchmarks": [
@@ -37,7 +37,7 @@ TEST(BenchmarkOutput, GoogleBenchmarkGivesTheMedianOfTheTimeThatTheBenchmarkAsks
 done)";
     EXPECT_EQ(
         parsed_lines(OutputFormat::kGoogleBenchmark, text),
-        (FigureLines{"a/8: 2.0000 us", "b/real_time: 5.0000 ms", "c: no disk", "d: 3.0000 ns"}));
+        (FigureLines{"a/8: 24.333 us", "b/real_time: 5.0000 ms", "c: no disk", "d: 3.0000 ns"}));
 }
 
 TEST(BenchmarkOutput, GoNamesIncludeThePackage) {

@@ -24,6 +24,11 @@ print(*only, sep="\\n", file=open("runs", "a"))
 print(json.dumps([{"name": name, "value": values[name], "unit": "allocations", "better": "lower"}
                   for name in only]))
 """
+# pytest-benchmark would spend more than a second of each run on identifying the CPU.
+CONFTEST = """
+import pytest_benchmark.plugin
+pytest_benchmark.plugin.get_cpu_info = dict
+"""
 PYTEST = """
 from pathlib import Path
 import pytest
@@ -93,8 +98,10 @@ class GateTools(unittest.TestCase):
 
     @unittest.skipUnless(importlib.util.find_spec("pytest_benchmark"), "no pytest-benchmark")
     def test_pytest_benchmark(self):
+        (self.work / "conftest.py").write_text(CONFTEST)
         self.expect_verdicts("pytest-benchmark",
-                             f"{PYTHON} -m pytest {{side}} --benchmark-json={{result}}")
+                             f"env PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 {PYTHON} -m pytest {{side}} "
+                             "-p pytest_benchmark.plugin --assert=plain --benchmark-json={result}")
 
     @unittest.skipUnless(shutil.which("cargo"), "Rust is not installed")
     def test_criterion(self):

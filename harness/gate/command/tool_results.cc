@@ -107,6 +107,11 @@ std::optional<CriterionLine> read_criterion_line(const std::string& line) {
                          parse_number<double>(words[0]).value_or(0) * 1e-9};
 }
 
+// Returns the mean time of a benchmark, because its median would hide periodic pauses.
+double mean_seconds(const json& statistics) {
+    return number_or_nan(statistics.at(statistics.contains("mean") ? "mean" : "median"));
+}
+
 }  // namespace
 
 Result<std::vector<BenchmarkFigure>> parse_generic_json(std::string_view text,
@@ -162,7 +167,7 @@ Result<std::vector<BenchmarkFigure>> parse_pytest_benchmark(std::string_view tex
     for (const json& result : *results) {
         const std::string name = result.at("fullname");
         figures.push_back(time_figure(names.name_for(name, std::to_string(figures.size())),
-                                      number_or_nan(result.at("stats").at("median"))));
+                                      mean_seconds(result.at("stats"))));
         figures.back().selector = name;
     }
     return figures;
@@ -178,7 +183,7 @@ Result<std::vector<BenchmarkFigure>> parse_hyperfine(std::string_view text,
     for (const json& result : *results) {
         const std::string name = with_side_placeholder(result.at("command"), side);
         figures.push_back(time_figure(names.name_for(name, std::to_string(figures.size())),
-                                      number_or_nan(result.at("median"))));
+                                      mean_seconds(result)));
         // With --ignore-failure, a command that crashes would look fast.
         for (const json& code : result.value("exit_codes", json::array())) {
             if (!code.is_number() || code.get<int>() >= kFirstShellFailure)

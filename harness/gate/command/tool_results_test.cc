@@ -78,7 +78,8 @@ TEST(ToolResultsTest, CriterionIsReadWithColoursLongNamesAndItsOwnComparison) {
 
 TEST(ToolResultsTest, HyperfineNamesDoNotDependOnTheBuildAndACrashIsNoResult) {
     EXPECT_THAT(shown_results(OutputFormat::kHyperfine, R"({"results": [
-        {"command": "/builds/old/tool /builds/old/in", "median": 0.25, "exit_codes": [0, 1]},
+        {"command": "/builds/old/tool /builds/old/in", "median": 0.1, "mean": 0.25,
+         "exit_codes": [0, 1]},
         {"command": "x", "median": 0.001, "exit_codes": [0, 139]}]})"),
                 ElementsAre("{side}/tool {side}/in: 250.00 ms",
                             "x: the command crashed or could not be started"));

@@ -222,9 +222,10 @@ void draw_step(const RunResult& result, const PlottedStep& at, const Axes& axes,
                          axes.y.at(static_cast<double>(step.p99_ns))};
     const Mark mark = {
         .title =
-            fmt::format("{} at {} records/s: p99 {}, {}", at.line->system,
+            fmt::format("{} at {} records/s: p99 {}, {}{}", at.line->system,
                         format_count(step.rate_per_s), with_signs(format_duration(step.p99_ns)),
-                        step.sustained ? "sustained" : "not sustained"),
+                        step.sustained ? "sustained" : "not sustained",
+                        step.reason.empty() ? "" : ": " + step.reason),
         .figure = "",
         .source = fmt::format("/rows/{}/systems/{}/repetitions/{}/write/search/{}",
                               at.line->row_index, at.line->system_index, at.repetition, at.index)};
