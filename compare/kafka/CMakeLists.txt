@@ -60,7 +60,9 @@ if(WALRUS_BUILD_TESTS AND TARGET walrusd AND TARGET walrus-cli)
   walrus_harness_script_test(compare.java_client java/java_client_test.py $<TARGET_FILE:walrusd>
                              $<TARGET_FILE:walrus-cli>)
   set_property(TEST compare.java_client PROPERTY ENVIRONMENT PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR})
-  walrus_harness_script_test(compare.steps requests/steps_test.py ${PROJECT_SOURCE_DIR})
+  walrus_harness_script_test(compare.steps requests/steps_test.py)
+  walrus_harness_script_test(compare.measuring_scripts requests/measuring_scripts_test.py
+                             ${PROJECT_SOURCE_DIR})
   walrus_harness_script_test(compare.object_store_steps requests/object_store_test.py
                              $<TARGET_FILE:walrusd> ${PROJECT_SOURCE_DIR})
   foreach(group IN ITEMS OnACluster WithSaslOverTls OnStartedBrokers)

@@ -81,6 +81,7 @@ struct Step {
     std::vector<std::string> expect = {};
     bool commit_sync = false;       // See ShareConsumerOptions.
     bool measured = true;           // The step counts towards the totals of its row.
+    std::uint64_t timeout_ns = 0;   // The longest wait for `until`.  0 means 10 minutes.
     std::uint64_t bytes_per_s = 0;  // The rate at which a produce step's batches are due, or 0.
     std::uint64_t max_bytes = 0;    // A consumer stops when it has this many bytes.  0 means never.
     std::uint64_t delay_ns = 0;

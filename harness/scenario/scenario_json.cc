@@ -94,6 +94,7 @@ WALRUS_JSON_KEYS(Step) {
     io("metrics", v.metrics);
     io("expect", v.expect);
     io.later("commit_sync", v.commit_sync, v.commit_sync);
+    io.later("timeout_ns", v.timeout_ns, v.timeout_ns > 0);
     io.later("measured", v.measured, !v.measured);
     io.later("bytes_per_s", v.bytes_per_s, v.bytes_per_s > 0);
     io.later("max_bytes", v.max_bytes, v.max_bytes > 0);

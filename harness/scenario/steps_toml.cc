@@ -56,6 +56,7 @@ void read_action_keys(TomlTable& table, Step& step) {
     if (is(kKill, kStop, kRemove)) step.brokers = table.text("brokers", step.brokers);
     step.duration_ns = table.duration_ns("duration", step.duration_ns);
     step.until = table.text("until", step.until);
+    step.timeout_ns = table.duration_ns("timeout", step.timeout_ns);
     step.stalls = table.flag("stalls", step.stalls);
     step.measured = table.flag("measured", step.measured);
     for (auto [key, list] :

@@ -45,19 +45,30 @@ BrokerCost BrokerWatch::finish(StepFigures& step) {
         step.values[name] = std::max(step.values[name], static_cast<double>(value));
     };
     for (const std::uint64_t stall_ns : stalls_ns_) raise("stall_ns", stall_ns);
+    std::uint64_t min_cpu_ns = UINT64_MAX;
     BrokerCost sum{.read_bytes = 0};
     for (const pid_t pid : system_.processes()) {
-        const Usage& before = before_[pid];
-        const BrokerCost cost =
-            broker_cost_between(before.totals, observe_process_totals(std::span(&pid, 1)));
+        Usage& before = before_[pid];
+        ProcessTotals after = observe_process_totals(std::span(&pid, 1));
+        const BrokerCost cost = broker_cost_between(before.totals, after);
         const std::uint64_t cpu_ns = cpu_ns_since(before.cpu_ns, pid);
         sum.cpu_ns += cpu_ns;
         sum.compiler_cpu_ns += cost.compiler_cpu_ns;
         sum.written_bytes += cost.written_bytes;
         *sum.read_bytes += cost.read_bytes.value_or(0);
         // The times of threads are rounded to clock ticks.
-        raise("busiest_thread_ns",
-              cost.threads.empty() ? 0 : std::min(cpu_ns, cost.threads.front().cpu_ns));
+        const std::uint64_t thread_ns =
+            cost.threads.empty() ? 0 : std::min(cpu_ns, cost.threads.front().cpu_ns);
+        raise("busiest_thread_ns", thread_ns);
+        const std::uint64_t main_ns = after.threads[pid].cpu_ns;
+        raise("main_thread_ns",
+              std::min(cpu_ns, main_ns - std::min(main_ns, before.totals.threads[pid].cpu_ns)));
+        raise("busiest_broker_ns", cpu_ns);
+        if (cpu_ns < min_cpu_ns) {
+            min_cpu_ns = cpu_ns;
+            step.values["idlest_broker_ns"] = static_cast<double>(cpu_ns);
+            step.values["idlest_broker_thread_ns"] = static_cast<double>(thread_ns);
+        }
         const ProcessMemory memory = observe_process_memory(pid);
         raise("memory_bytes", memory.resident_bytes);
         raise("peak_memory_bytes", memory.peak_bytes);

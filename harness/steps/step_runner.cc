@@ -288,6 +288,8 @@ private:
 
     Status wait_for_end(const Step& step, std::uint64_t begin_ns, std::future<Status>& sending) {
         const std::uint64_t end_ns = begin_ns + step.duration_ns;
+        const std::uint64_t timeout_ns =
+            step.timeout_ns > 0 ? step.timeout_ns : kStepTimeoutMs * 1'000'000;
         std::uint64_t unmet_since_ns = 0;
         for (std::uint64_t polls = 1;; ++polls) {
             const std::uint64_t now_ns = clock_.monotonic_ns();
@@ -305,8 +307,9 @@ private:
                 if (!unmet) return unmet.error();
                 if (unmet->empty()) return {};
                 if (unmet_since_ns == 0) unmet_since_ns = now_ns;
-                if (now_ns > unmet_since_ns + kStepTimeoutMs * 1'000'000)
-                    return Error{Errc::kTimeout, fmt::format("after 10 minutes, {}", *unmet)};
+                if (now_ns > unmet_since_ns + timeout_ns)
+                    return Error{Errc::kTimeout,
+                                 fmt::format("after {}, {}", format_duration(timeout_ns), *unmet)};
             }
             if (polls % 4 != 0) continue;
             const std::lock_guard lock(mutex_);

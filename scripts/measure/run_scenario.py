@@ -9,57 +9,71 @@ import argparse
 import json
 import os
 import shlex
+import shutil
 import subprocess
 import sys
 import tempfile
 import tomllib
 from contextlib import ExitStack
+from dataclasses import asdict
+from math import ceil
 from pathlib import Path
 from typing import Any
+
+from script_results import RESULTS, read_rows
 
 ROOT = Path(__file__).resolve().parents[2]
 BROKER, TOPIC = "system.*.settings.broker.", "row.*.steps.create-topics."
 MISSED_LIMIT = 13
 RECORD_BYTES = 600  # The size of the smallest prepared batch.
-IGNORED_FLAGS = ("client", "commits", "idle-partitions", "timeout", "bucket-dir", "idle-bucket")
+# Rows and steps are selected by name, so that a new row in a scenario does not redirect a flag.
+REWRITE, REPLICAS, BUDGET = "row.rewrite: ", "row.segment replicas.", "row.memory budget."
+IDLE, REPLACE = "row.idle: many partitions.steps.", "row.replace a broker."
+ROLLING, CREATE = "row.rolling restart.steps.", "steps.create-topics.partitions"
 
-# For each script: its scenarios, its rows, and the keys that each flag sets.  "KEY*N" multiplies
-# the value, and "KEY+s" appends a unit.  A flag without a key is handled below, or is ignored.
+# For each script: its scenarios, its rows, and the keys that each flag sets, separated by "|".
+# "KEY*N" multiplies the value, and "KEY+s" appends a unit.  A flag without a key is handled below.
 SCRIPTS: dict[str, tuple[str, str, dict[str, str]]] = {
     "event_loops": ("event-loops", "", {
         "loops": "", "workloads": "", "rounds": "repetitions",
         "seconds": "step_defaults.produce.duration+s",
-        "clients": "step_defaults.produce.connections step_defaults.consume.connections"}),
+        "clients": "step_defaults.produce.connections|step_defaults.consume.connections"}),
     "cpu_loads": ("cpu-loads", "", {
         "loops": "", "kafka": "", "baseline": "", "libs": "", "client": "", "scale": "",
         "rounds": "repetitions"}),
     "wal_rewrite": ("storage", "rewrite*", {
-        "gigabytes": "row.0.steps.produce.count*1000 row.1.steps.produce.count*700 "
-                     "row.2.steps.produce.count*700",
+        "gigabytes": f"{REWRITE}large batches.steps.produce.count*1000|"
+                     f"{REWRITE}small batches.steps.produce.count*700|"
+                     f"{REWRITE}small batches, no limit.steps.produce.count*700",
         "backlog-mib": BROKER + "wal_rewrite_backlog_bytes+MiB"}),
     "memory_slopes": ("storage", "slope: {what}", {
-        "gigabytes": "row.3.steps.more.count*156", "segments": "row.4.steps.more.count"}),
+        "gigabytes": "row.slope: bytes.steps.more.count*156",
+        "segments": "row.slope: segments.steps.more.count"}),
     "segment_replicas": ("storage", "segment replicas", {
-        "replicas": "", "partitions": "row.5.steps.0.partitions",
-        "ring-size": "row.5.settings.broker.ring_size_bytes"}),
+        "replicas": "", "partitions": REPLICAS + CREATE,
+        "ring-size": REPLICAS + "settings.broker.ring_size_bytes"}),
     "memory_budget": ("storage", "memory budget", {
-        "clients": "row.6.steps.2.connections row.6.steps.3.connections row.6.steps.3.count",
-        "partitions": "row.6.steps.0.partitions", "batch-bytes": "row.6.steps.1.batch_bytes",
-        "memory-budget": "row.6.settings.broker.memory_budget", "data-limit-mib": ""}),
+        "clients": f"{BUDGET}steps.slow consumers.connections|"
+                   f"{BUDGET}steps.producers of 1 MB.connections|"
+                   f"{BUDGET}steps.producers of 1 MB.count",
+        "partitions": BUDGET + CREATE, "batch-bytes": BUDGET + "steps.backlog.batch_bytes",
+        "memory-budget": BUDGET + "settings.broker.memory_budget", "data-limit-mib": ""}),
     "failover": ("partitions", "failover", {
-        "partitions": "row.0.steps.0.partitions", "kills": "repetitions", "busy-loops": ""}),
-    "restart": ("partitions", "restart", {"partitions": "row.2.steps.0.partitions"}),
+        "partitions": "row.failover." + CREATE, "kills": "repetitions", "busy-loops": ""}),
+    "restart": ("partitions", "restart", {"partitions": "row.restart." + CREATE}),
     "idle_partitions": ("partitions", "idle*", {
-        "partitions": "row.4.steps.0.partitions", "rounds": "repetitions",
-        "operations": "row.*.steps.commit.count row.*.steps.transact.count",
-        "open-transactions": "row.4.steps.2.count row.4.steps.2.open"}),
+        "partitions": IDLE + "create-topics.partitions", "rounds": "repetitions",
+        "operations": "row.*.steps.commit.count|row.*.steps.transact.count",
+        "open-transactions": f"{IDLE}init-transactions.count|{IDLE}init-transactions.open"}),
     "replace_broker": ("partitions", "replace*", {
-        "partitions": "row.5.steps.0.partitions", "megabytes": "",
-        "batch-bytes": "row.5.steps.fill.batch_bytes", "baseline": "row.5.steps.before.duration+s",
-        "segment-records": "row.5.settings.topic.walrus.segment.records", "timeout": "",
-        "stalls": "row.5.steps.repair.stalls", "flag": ""}),
+        "partitions": REPLACE + CREATE, "megabytes": "",
+        "batch-bytes": REPLACE + "steps.fill.batch_bytes",
+        "baseline": REPLACE + "steps.before.duration+s",
+        "segment-records": REPLACE + "settings.topic.walrus.segment.records",
+        "timeout": REPLACE + "steps.repair.timeout+s",
+        "stalls": REPLACE + "steps.repair.stalls", "flag": ""}),
     "consumer_groups": ("coordinators", "groups", {
-        "groups": "step_defaults.commit.clients", "partitions": "row.0.steps.0.partitions",
+        "groups": "step_defaults.commit.clients", "partitions": "row.groups." + CREATE,
         "brokers": "", "idle-partitions": "", "commits": ""}),
     "transactional_ids": ("coordinators", "ids*", {
         "ids": "row.*.steps.init-transactions.count", "brokers": "",
@@ -68,9 +82,9 @@ SCRIPTS: dict[str, tuple[str, str, dict[str, str]]] = {
         "members": "step_defaults.join-group.count", "topics": "", "partitions": "",
         "brokers": ""}),
     "rolling_restart": ("cluster", "rolling restart", {
-        "partitions": "row.4.steps.0.partitions*2 row.4.steps.4.partitions "
-                      "row.4.steps.7.partitions row.4.steps.settle.partitions",
-        "rounds": "repetitions", "settle": "row.4.steps.settle.duration+s"}),
+        "partitions": f"{ROLLING}create-topics.partitions*2|{ROLLING}after n1.partitions|"
+                      f"{ROLLING}after n2.partitions|{ROLLING}settle.partitions",
+        "rounds": "repetitions", "settle": ROLLING + "settle.duration+s"}),
     "zones": ("cluster", "{what}", {"partitions": TOPIC + "partitions"}),
     "processor_time": ("cluster", "large batches*", {}),
     "three_copies": ("cluster disk-limit", "*three*", {}),
@@ -83,7 +97,8 @@ SCRIPTS: dict[str, tuple[str, str, dict[str, str]]] = {
 }
 FLAG_KINDS: dict[str, dict[str, Any]] = {
     "loops": {"nargs": "+"}, "workloads": {"nargs": "+"}, "flag": {"action": "append"},
-    "memory-budget": {"default": "auto"},
+    "memory-budget": {"default": "auto"}, "idle-partitions": {"default": "10000"},
+    "commits": {"default": "3000"},
     "kafka": {"action": "store_true"}, "stalls": {"action": "store_const", "const": "true"}}
 OBJECT_STORAGE_ROWS = ["produce", "read", "quiet", "restore"]
 OBJECT_STORAGE_FLAG_KINDS: dict[str, dict[str, Any]] = {
@@ -114,11 +129,11 @@ def parse_options(script: str) -> dict[str, Any]:
     kinds = OBJECT_STORAGE_FLAG_KINDS if script == "object_storage" else FLAG_KINDS
     parser.add_argument("-o", "--output", choices=("text", "json"), default="text")
     for flag, keys in flags.items():
-        effect = "ignored" if flag in IGNORED_FLAGS else f"sets {keys}" if keys else None
+        effect = f"sets {keys.replace('|', ' and ')}" if keys else None
         parser.add_argument(f"--{flag}", dest=flag, help=effect, **kinds.get(flag, {}))
     options = vars(parser.parse_args())
-    for flag in filter(options.get, IGNORED_FLAGS):
-        print(f"warning: --{flag} has no effect on the scenario", file=sys.stderr)
+    if options.get("client"):
+        print("warning: --client has no effect, because the harness is the client", file=sys.stderr)
     return options
 
 
@@ -141,12 +156,14 @@ def counts_of(script: str, options: dict[str, Any]) -> dict[str, float]:
     partitions = int(options.get("partitions") or 1000)
     batch_bytes = max(RECORD_BYTES, int(options.get("batch-bytes") or 250_000))
     if script == "segment_replicas":
-        return {"5.steps.produce": int(options["replicas"] or 10**6) / min(partitions, 1000)}
+        replicas = int(options["replicas"] or 10**6)
+        return {"segment replicas.steps.produce": replicas / min(partitions, 1000)}
     if script == "replace_broker":
         total_bytes = float(options["megabytes"] or 1000) * 1e6
-        return {"5.steps.fill": total_bytes / batch_bytes / min(partitions, 50)}
-    if script == "memory_budget" and options["batch-bytes"]:
-        return {"6.steps.backlog": 1e6 / batch_bytes * max(1, partitions / 1000)}
+        return {"replace a broker.steps.fill": total_bytes / batch_bytes / min(partitions, 50)}
+    if script == "memory_budget":
+        batches = 1e6 / batch_bytes if options["batch-bytes"] else 1
+        return {"memory budget.steps.backlog": batches * ceil(int(options["partitions"] or 1) / 50)}
     if not options.get("scale"):
         return {}
     scenario = tomllib.loads((ROOT / "scenarios/capacity/cpu-loads.toml").read_text())
@@ -171,7 +188,13 @@ def overrides_of(script: str, options: dict[str, Any]) -> list[str]:
     elif get("walrusd"):
         changes.append(f"system.*.settings.binary={Path(options['walrusd']).resolve()}")
     for flag, targets in SCRIPTS[script][2].items():
-        changes += [override(target, options[flag]) for target in targets.split() if get(flag)]
+        changes += [override(target, options[flag]) for target in targets.split("|")
+                    if target and get(flag)]
+    if script in ("failover", "segment_replicas"):  # Their targets depend on the flags.
+        changes.append("row.*.steps.*.expect=[]")
+    if script == "zones" and get("partitions"):
+        max_led = ceil(int(options["partitions"]) * 1.2 / 9)
+        changes.append(f"row.growth.steps.balance.until=walrus_segments_led<={max_led}")
     if script == "pause_time":
         changes.append("availability={}")
     changes += [f"row.{step}.count={max(1, round(count))}"
@@ -195,6 +218,11 @@ def runs_of(script: str, options: dict[str, Any]) -> list[tuple[str, list[str], 
     """Returns the scenario, the row patterns and the overrides of each harness command."""
     scenarios, rows, _ = SCRIPTS[script]
     changes = overrides_of(script, options)
+    if script == "consumer_groups" and int(options["idle-partitions"]):
+        idle = overrides_of("idle_partitions", {"walrusd": options["walrusd"],
+                                                "partitions": options["idle-partitions"]})
+        idle += [f"row.*.steps.commit.count={options['commits']}", "row.*.steps.transact.count=1"]
+        return [(scenarios, [rows], changes), ("partitions", ["idle*"], idle)]
     if script != "object_storage":
         patterns = options.get("workloads") or [rows.format_map(options)] * bool(rows)
         return [(scenario, patterns, [] if scenario == "disk-limit" else changes)
@@ -213,7 +241,7 @@ def runs_of(script: str, options: dict[str, Any]) -> list[tuple[str, list[str], 
 
 
 def results_of(bundle: Path) -> list[dict[str, Any]]:
-    """Returns the figures in the form in which the scripts printed theirs."""
+    """Returns every figure of the bundles."""
     results = []
     for path in sorted(bundle.rglob("figures.json")):
         for line in json.loads(path.read_text())["lines"]:
@@ -222,6 +250,46 @@ def results_of(bundle: Path) -> list[dict[str, Any]]:
                          "value": figure["value"], "unit": figure["unit"], "target": None}
                         for name, figure in line["figures"].items()]
     return results
+
+
+def write_wrapper(path: Path, commands: str) -> str:
+    path.write_text(f"#!/bin/sh\nset -e\n{commands}\n")
+    path.chmod(0o755)
+    return str(path)
+
+
+def wrap_servers(options: dict[str, Any], harness: Path, stack: ExitStack) -> None:
+    """Applies the flags that concern the process of the broker or of MinIO."""
+    directory = Path(stack.enter_context(tempfile.TemporaryDirectory()))
+    if limit_mib := options.get("data-limit-mib"):
+        walrusd = Path(options["walrusd"] or harness.parent / "../walrus/node/walrusd").resolve()
+        command = shlex.join(["prlimit", f"--data={int(limit_mib) << 20}", str(walrusd)])
+        options["walrusd"] = write_wrapper(directory / "walrusd", f'exec {command} "$@"')
+    minio, move = shutil.which("minio"), ""
+    if not minio or not (options.get("bucket-dir") or options.get("idle-bucket")):
+        return
+    if options["bucket-dir"]:
+        parent = stack.enter_context(tempfile.TemporaryDirectory(dir=options["bucket-dir"]))
+        data = shlex.quote(os.path.abspath(f"{parent}/data"))
+        # The harness runs one server at a time, as "minio server --address ADDRESS DIRECTORY".
+        move = f'if [ "$1" = server ]; then rm -rf {data}; mv "$4" {data}; ln -s {data} "$4"; fi\n'
+    command = shlex.join(["chrt", "--idle", "0"] * options["idle-bucket"] + [minio])
+    write_wrapper(directory / "minio", f'{move}exec {command} "$@"')
+    os.environ["PATH"] = f"{directory}:{os.environ['PATH']}"
+
+
+def report(script: str, options: dict[str, Any], bundle: Path, codes: set[int]) -> int:
+    """Prints the script's results, and returns its exit code."""
+    failures = codes - {0, MISSED_LIMIT}
+    is_complete = script in RESULTS and not failures
+    results = list(RESULTS[script](read_rows(bundle), options)) if is_complete else []
+    if options["output"] == "json":
+        named = [{**asdict(result), "met": result.is_met()} for result in results]
+        print(json.dumps(named + results_of(bundle), indent=2))
+    else:
+        print("", *(result.text() for result in results), sep="\n")
+    is_met = MISSED_LIMIT not in codes and all(result.is_met() for result in results)
+    return max(failures, default=0 if is_met else 1)
 
 
 def main() -> int:
@@ -234,8 +302,9 @@ def main() -> int:
     if not Path(harness).exists():
         sys.exit(f"{harness} does not exist; build it with: cmake --preset gate && "
                  "cmake --build --preset gate --target walrus-harness")
-    bundle, worst = Path(tempfile.mkdtemp(prefix=f"walrus-{script}-")), 0
+    bundle, codes = Path(tempfile.mkdtemp(prefix=f"walrus-{script}-")), set()
     with ExitStack() as stack:
+        wrap_servers(options, Path(harness), stack)
         for _ in range(int(options.get("busy-loops") or 0)):
             loop = stack.enter_context(subprocess.Popen(["sh", "-c", "while :; do :; done"]))
             stack.callback(loop.kill)
@@ -248,13 +317,9 @@ def main() -> int:
                        *(f"--set={change}" for change in changes),
                        os.path.normpath(ROOT / f"scenarios/capacity/{scenario}.toml")]
             print(shlex.join(command), file=sys.stderr, flush=True)
-            if options.get("data-limit-mib"):
-                command = ["prlimit", f"--data={int(options['data-limit-mib']) << 20}", *command]
             stdout = sys.stderr if options["output"] == "json" else None
-            worst = max(worst, subprocess.run(command, stdout=stdout, check=False).returncode)
-    if options["output"] == "json":
-        print(json.dumps(results_of(bundle), indent=2))
-    return 1 if worst == MISSED_LIMIT else worst
+            codes.add(subprocess.run(command, stdout=stdout, check=False).returncode)
+    return report(script, options, bundle, codes)
 
 
 if __name__ == "__main__":

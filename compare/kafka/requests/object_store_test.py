@@ -79,11 +79,10 @@ class ObjectStoreSteps(unittest.TestCase):
         done = subprocess.run(
             [sys.executable, "-B", PROJECT / "scripts/measure/object_storage.py",
              WALRUSD, "walrus-cli", "--only", "restore", "--gigabytes", "0.003", "--idle-bucket",
-             "-o", "json"],
+             "--bucket-dir", self.work, "-o", "json"],
             env={**os.environ, "WALRUS_HARNESS": HARNESS, "TMPDIR": str(self.work)},
             capture_output=True, text=True, check=False, timeout=300)
         self.assertEqual(done.returncode, 0, done.stderr)
-        self.assertIn("--idle-bucket has no effect", done.stderr)
         values = {row["name"]: row["value"] for row in json.loads(done.stdout)}
         stored = values[f"restore: 0.003 GB, walrusd-tiered: checkpoint: {STORED}"]
         self.assertAlmostEqual(stored / 3e6, 1, delta=0.02)

@@ -1,18 +1,17 @@
 #!/usr/bin/env python3
-"""Capacity steps on real brokers, and the scripts that run the capacity scenarios.
+"""Capacity steps on real brokers.
 
-  steps_test.py HARNESS PROJECT [Class.method]
+  steps_test.py HARNESS [Class.method]
 """
 
 import json
-import os
 import subprocess
 import sys
 import tempfile
 import unittest
 from pathlib import Path
 
-HARNESS, PROJECT = sys.argv.pop(1), Path(sys.argv.pop(1))
+HARNESS = sys.argv.pop(1)
 SCENARIO = """name = "steps"
 repetitions = 1
 system = [{{ name = "walrusd", driver = "walrusd", settings = {{ warm_up = "0s", {settings} }} }}]
@@ -21,13 +20,6 @@ name = "row"
 durability = "{durability}"
 steps = [{{ do = "create-topics", partitions = 12, topics = 2 }}, {steps}]
 """
-# Small arguments for some scripts, and a figure that shows their effect.
-SCRIPTS = {
-    "event_loops": ("--loops 1 2 --workloads plain --seconds 0.2 --rounds 1", None, None),
-    "cpu_loads": ("commits --scale 0.02 --rounds 1", "commit: operations", 180),
-    "segment_replicas": ("--replicas 200 --partitions 20", "walrus_segment_replicas@n1", 200),
-    "consumer_groups": ("--groups 20 --partitions 4 --brokers 1", "committed_offsets@n1", 80),
-}
 
 
 class Steps(unittest.TestCase):
@@ -114,21 +106,6 @@ class Steps(unittest.TestCase):
     def test_requests_without_a_broker_fail_immediately(self):
         self.run_steps('{ do = "kill" }, { do = "produce" }', code=1)
         self.assertIn("no broker is running", self.output)
-
-    def test_the_measuring_scripts_still_run(self):
-        for script, (arguments, figure, value) in SCRIPTS.items():
-            with self.subTest(script):
-                path = PROJECT / f"scripts/measure/scale/{script}.py"
-                done = subprocess.run(
-                    [sys.executable, "-B", path, *arguments.split(), "-o", "json"],
-                    env={**os.environ, "WALRUS_HARNESS": HARNESS, "TMPDIR": str(self.work)},
-                    cwd=self.work, capture_output=True, text=True, check=False)
-                # A busy machine can miss a limit, which gives exit code 1.
-                self.assertIn(done.returncode, (0, 1), done.stderr)
-                rows = json.loads(done.stdout)
-                self.assertIn("cpu", " ".join(row["name"] for row in rows))
-                if figure:
-                    self.assertIn(value, [row["value"] for row in rows if figure in row["name"]])
 
 
 if __name__ == "__main__":

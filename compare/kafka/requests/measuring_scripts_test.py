@@ -1,0 +1,101 @@
+#!/usr/bin/env python3
+"""The scripts in scripts/measure/scale apply their flags, and print their released results.
+
+  measuring_scripts_test.py HARNESS PROJECT [Class.method]
+"""
+
+import json
+import os
+import shlex
+import subprocess
+import sys
+import tempfile
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+HARNESS, PROJECT = (Path(sys.argv.pop(1)).resolve() for _ in range(2))
+# For each script: small arguments, keys of the steps that must have run, and a released result.
+SCRIPTS = {
+    "rolling_restart": ("--partitions 2 --rounds 1 --settle 0.1", {"after n2.partitions": 2},
+                        "mean of the written partitions"),
+    "large_group": ("--members 3 --topics 2 --partitions 3 --brokers 1",
+                    {"join-group.count": 3, "create-topics.partitions": 6},
+                    "pattern: CPU time of a join"),
+    "event_loops": ("--loops 1 2 --workloads plain --seconds 0.2 --rounds 1 --clients 2",
+                    {"produce.connections": 2}, "plain, --loops 2: CPU of the main loop"),
+    "cpu_loads": ("commits --scale 0.02 --rounds 1", {"commit.count": 180},
+                  "commits, --loops 1: all threads"),
+    "wal_rewrite": ("--gigabytes 0.002 --backlog-mib 600", {"produce.count": 2},
+                    "small, backlog of 600 MiB: throughput"),
+    "memory_slopes": ("bytes --gigabytes 0.01", {"more.count": 2}, "memory for 10 TB"),
+    "segment_replicas": ("--replicas 200 --partitions 20", {"produce.count": 10},
+                         "peak memory after SIGTERM"),
+    "memory_budget": ("--clients 2 --partitions 3 --batch-bytes 250000",
+                      {"slow consumers.connections": 2, "backlog.count": 4}, "memory budget"),
+    "failover": ("--partitions 5", {"create-topics.partitions": 5},
+                 "elections while the controller lived"),
+    "restart": ("--partitions 7", {"create-topics.partitions": 7}, "CPU time after SIGKILL"),
+    "idle_partitions": ("--partitions 6 --operations 5 --open-transactions 2",
+                        {"create-topics.partitions": 6, "init-transactions.open": 2},
+                        "offset commit, ratio"),
+    "replace_broker": ("--partitions 2 --megabytes 1 --baseline 0.2 --timeout 300 --stalls",
+                       {"fill.count": 2, "repair.timeout_ns": 300 * 10**9},
+                       "longest stall of the controller"),
+    "consumer_groups": ("--groups 20 --partitions 4 --brokers 1 --idle-partitions 9 --commits 11",
+                        {"commit.clients": 20, "create-topics.partitions": 9, "commit.count": 11},
+                        "the same beside idle partitions"),
+    "transactional_ids": ("--ids 10 --open-transactions 2 --brokers 1",
+                          {"init-transactions.count": 10}, "evicted ids"),
+}
+# These overrides shorten the waits and the preparation, which no flag controls.
+SHORTER = {
+    "rolling_restart": ["row.*.steps.after n1.duration=1ms", "row.*.steps.after n2.duration=1ms"],
+    "memory_slopes": ["row.slope: bytes.steps.first.count=1"],
+    "memory_budget": ["row.*.steps.wait.duration=1ms", "row.*.steps.slow consumers.pause=1ms"],
+    "transactional_ids": ["row.ids: expiry.settings.broker.transactional_id_expiration_ms=1000"],
+}
+
+
+def run_script(script):
+    """Returns the finished process, and each key and value of the steps that it ran."""
+    with tempfile.TemporaryDirectory() as work:
+        changes = ["step_defaults.wait.duration=10ms", *SHORTER.get(script, [])]
+        harness = Path(work, "harness")
+        harness.write_text(f'#!/bin/sh\nexec {shlex.quote(str(HARNESS))} "$@" '
+                           + shlex.join(f"--set={change}" for change in changes))
+        harness.chmod(0o755)
+        done = subprocess.run(
+            [sys.executable, "-B", PROJECT / f"scripts/measure/scale/{script}.py",
+             *SCRIPTS[script][0].split(), "-o", "json"],
+            env={**os.environ, "WALRUS_HARNESS": str(harness), "TMPDIR": work},
+            cwd=work, capture_output=True, text=True, check=False)
+        return done, [(f"{step['name']}.{key}", value)
+                      for path in Path(work).rglob("scenario.json")
+                      for row in json.loads(path.read_text())["rows"]
+                      for step in row["steps"] for key, value in step.items()]
+
+
+class MeasuringScripts(unittest.TestCase):
+    def test_flags_reach_their_steps_and_results_keep_their_names(self):
+        scripts = {path.stem for path in (PROJECT / "scripts/measure/scale").glob("*.py")}
+        self.assertEqual(scripts, set(SCRIPTS))
+        pool = self.enterContext(ThreadPoolExecutor(3))
+        for script, (done, steps) in zip(SCRIPTS, pool.map(run_script, SCRIPTS)):
+            with self.subTest(script):
+                _, keys, name = SCRIPTS[script]
+                self.assertIn(json.dumps(name), done.stdout, done.stderr)
+                rows = {row["name"]: row for row in json.loads(done.stdout)}
+                self.assertLessEqual({"value", "unit", "target", "met"}, set(rows[name]))
+                self.assertIsNotNone(rows[name]["value"])
+                # A busy machine can miss a target.
+                is_met = all(row["met"] for row in rows.values())
+                self.assertEqual(done.returncode, 0 if is_met else 1, done.stderr)
+                for item in keys.items():
+                    self.assertIn(item, steps)
+                if script == "segment_replicas":
+                    self.assertEqual(rows["segment replicas"]["value"], 200)
+
+
+if __name__ == "__main__":
+    unittest.main()
