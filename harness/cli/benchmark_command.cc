@@ -12,6 +12,7 @@
 #include "harness/driver/secrets.h"
 #include "harness/runner/child_process.h"
 #include "harness/runner/cluster_inspection.h"
+#include "harness/scenario/expectation.h"
 
 namespace walrus::harness {
 namespace {
@@ -80,9 +81,21 @@ BenchCommand::BenchCommand(CLI::App& app, std::string command_line, bool& quiet)
     bench.footer(kBenchExamples);
     add_cluster_options(bench);
     add_load_options(bench);
+    for (const char* name :
+         {"--partitions", "--producers", "--consumers", "--groups", "--transaction"}) {
+        bench.get_option(name)->transform([](const std::string& text) {
+            const auto count = parse_whole_count(text);
+            return count ? std::to_string(*count) : text;
+        });
+    }
+    for (const auto& [name, unit] : {std::pair{"--compressible", "%"}, {"--rate", "/s"}}) {
+        bench.get_option(name)->transform([suffix = std::string(unit)](const std::string& text) {
+            return text.ends_with(suffix) ? text.substr(0, text.size() - suffix.size()) : text;
+        });
+    }
     bench.add_option("--duration", arguments_.duration,
                      "Length of each measurement (default: 30s)");
-    bench.add_option("--warmup", arguments_.warmup,
+    bench.add_option("--warmup,--warm-up", arguments_.warmup,
                      "Unmeasured load before each measurement (default: a fifth of the duration, "
                      "at most 5s, or 30s with the Java client)");
     bench
@@ -163,7 +176,7 @@ void BenchCommand::add_load_options(CLI::App& bench) {
                     "Size of random values, or a range such as 200-8000 (default: 1000)")
         ->excludes(file);
     bench
-        .add_option("--compressible", given.compressible_percent,
+        .add_option("--compressible,--compressible-percent", given.compressible_percent,
                     "Percentage of each random value that a codec can remove (default: 0)")
         ->check(CLI::Range(0, 100))
         ->excludes(file);
@@ -175,17 +188,17 @@ void BenchCommand::add_load_options(CLI::App& bench) {
                     "Library of the producers and consumers: librdkafka (default), or java for "
                     "Kafka's own client, which needs 'walrus-harness fetch kafka'")
         ->check(CLI::IsMember({"librdkafka", "java"}).description(""));
-    bench.add_option("--producers", given.producers, "Number of producers (default: 1)");
+    bench.add_option("--producers,--writers", given.producers, "Number of producers (default: 1)");
     bench.add_option("--transaction", given.transaction,
                      "Records per transaction. A record counts when its transaction has been "
                      "committed (default: no transactions)");
     bench.add_option("--consumers", given.consumers, "Consumers in each group (default: 1)");
-    bench.add_option("--groups", given.groups,
+    bench.add_option("--groups,--readers", given.groups,
                      "Number of consumer groups, or 0 to only produce (default: 1)");
     bench.add_option("--rebalance-every", given.rebalance_every,
                      "Make one consumer of each group leave and join again at this interval");
     bench
-        .add_option("--rate", given.rates,
+        .add_option("--rate,--rate-per-s", given.rates,
                     "Records per second of all producers, such as 10k,50k,max. Each rate is "
                     "measured separately. auto searches for the highest rate that meets the limit "
                     "on p99 of --expect (default: max)")

@@ -219,7 +219,7 @@ BundleCommands::BundleCommands(CLI::App& app, Prover* prover)
     a.compare->add_option("old", a.before, "Bundle of the old run")->required();
     a.compare->add_option("new", a.after, "Bundle of the new run")->required();
     a.compare
-        ->add_option("--threshold", a.threshold,
+        ->add_option("--threshold,--bar", a.threshold,
                      "Regression threshold, as a percentage or a fraction (default: 5%)")
         ->check([&a](const std::string& text) { return share_problem(text, a.rules.threshold); });
     a.compare->add_option("--format", a.compare_format, "Output format: text (default), md or json")

@@ -78,6 +78,7 @@ Examples:
 constexpr const char* kValidateExamples = R"(
 Examples:
   walrus-harness validate scenarios/*/*.toml
+  walrus-harness validate --set workload.rate=5k FILE.toml
   walrus-harness -o json validate FILE.toml)";
 
 constexpr const char* kDoctorExamples = R"(
@@ -120,21 +121,50 @@ void add_kafka_workload_options(CLI::App& run, RunArguments& arguments) {
     add_worker_options(run, arguments);
 }
 
+void add_override_option(CLI::App& command, RunArguments& arguments) {
+    command
+        .add_option("--set", arguments.overrides,
+                    "Override one scenario value, as key=value. In the key, * selects every "
+                    "element of a list")
+        ->allow_extra_args(false);
+}
+
+void add_selection_options(CLI::App& run, RunArguments& arguments) {
+    run.add_option("--row", arguments.rows,
+                   "Run only the benchmark rows whose names match this shell pattern (repeatable)")
+        ->allow_extra_args(false);
+    run.add_option("--scenario", arguments.scenario_patterns,
+                   "Run only the scenarios of a suite or directory whose names match this shell "
+                   "pattern (repeatable)")
+        ->allow_extra_args(false);
+    run.add_option("--shard", arguments.shard,
+                   "Run every Nth scenario, starting with the Kth, as K/N. Use it to divide a "
+                   "suite among N jobs");
+}
+
+void add_validate(CLI::App& app, RunArguments& arguments) {
+    CLI::App* validate =
+        app.add_subcommand("validate", "Check scenario files without running them");
+    validate->footer(kValidateExamples);
+    validate
+        ->add_option("scenario", arguments.scenarios,
+                     "Scenario files (TOML) or OpenMessaging workloads (YAML)")
+        ->required();
+    add_override_option(*validate, arguments);
+    validate->add_option("--driver-file", arguments.omb.driver_file,
+                         "Check the scenarios with this driver file, as 'run' would use it");
+}
+
 CLI::App* add_run(CLI::App& app, RunArguments& arguments, bool& quiet) {
     CLI::App* run =
         app.add_subcommand("run", "Run benchmark scenarios, fault injection scenarios or suites");
     run->footer(kRunExamples);
-    run->add_option("scenario", arguments.scenarios,
+    run->add_option("file", arguments.scenarios,
                     "Scenario or suite files (TOML), directories of scenarios, or OpenMessaging "
                     "workloads (YAML)")
         ->required();
-    run->add_option("--set", arguments.overrides,
-                    "Override one scenario value, as key=value. In the key, * selects every "
-                    "element of a list")
-        ->allow_extra_args(false);
-    run->add_option("--row", arguments.rows,
-                    "Run only the benchmark rows whose names match this shell pattern (repeatable)")
-        ->allow_extra_args(false);
+    add_override_option(*run, arguments);
+    add_selection_options(*run, arguments);
     run->add_option("--seed", arguments.seed, "Random seed (default: the scenario's seed)");
     run->add_option("--repetitions", arguments.repetitions,
                     "Number of repetitions of each row (default: the scenario's value)")
@@ -186,8 +216,9 @@ void add_judge(CLI::App& app, std::string& history, std::string& expectations) {
 }
 
 void add_doctor(CLI::App& app, std::string& data) {
-    CLI::App* doctor =
-        app.add_subcommand("doctor", "Check whether this host is suitable for benchmarks");
+    CLI::App* doctor = app.add_subcommand(
+        "doctor",
+        "Check whether this host is suitable for benchmarks, and which faults it can inject");
     doctor->footer(kDoctorExamples);
     doctor->add_option("--data", data, "Data directory to check (default: the current directory)");
 }
@@ -252,13 +283,7 @@ int run_command_line(int argc, char** argv, const Registry& registry, Prover* pr
     const CheckDriverCommand check_driver(app);
     ToolCommands tools(app);
     app.add_subcommand("list", "List the drivers in this build")->footer(kListExamples);
-    std::vector<std::string> paths;
-    CLI::App* validate =
-        app.add_subcommand("validate", "Check scenario files without running them");
-    validate->footer(kValidateExamples);
-    validate
-        ->add_option("scenario", paths, "Scenario files (TOML) or OpenMessaging workloads (YAML)")
-        ->required();
+    add_validate(app, run);
     std::string history;
     std::string expectations;
     add_judge(app, history, expectations);
@@ -274,8 +299,7 @@ int run_command_line(int argc, char** argv, const Registry& registry, Prover* pr
     } catch (const CLI::ParseError& error) {
         return explain(app, error);
     }
-    for (std::vector<std::string>* given : {&run.scenarios, &paths})
-        for (std::string& path : *given) path = find_shipped_file(path);
+    for (std::string& path : run.scenarios) path = find_shipped_file(path);
     expectations = find_shipped_file(expectations);
     terminal.is_quiet = quiet;
     terminal.progress = !quiet && !environment.dumb_terminal && ::isatty(STDERR_FILENO) == 1;
@@ -295,9 +319,9 @@ int run_command_line(int argc, char** argv, const Registry& registry, Prover* pr
         if (app.got_subcommand("gate")) return gate.run(registry, terminal);
         if (app.got_subcommand("history")) return trends.run(terminal.output);
         if (app.got_subcommand("list")) return list_command(registry, terminal.output);
-        if (app.got_subcommand("doctor")) return doctor_command(data, registry, terminal);
+        if (app.got_subcommand("doctor")) return doctor_command(data, registry, prover, terminal);
         if (app.got_subcommand("validate")) {
-            return validate_command(paths, registry, terminal.output);
+            return validate_command(run, registry, terminal.output);
         }
         if (app.got_subcommand("judge")) {
             if (prover != nullptr) return prover->judge(history, expectations, terminal.output);

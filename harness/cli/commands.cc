@@ -17,6 +17,7 @@
 
 #include "harness/cli/progress.h"
 #include "harness/cli/prover.h"
+#include "harness/cli/scenario_selection.h"
 #include "harness/driver/external_cluster.h"
 #include "harness/driver/settings.h"
 #include "harness/metrics/paced_clock.h"
@@ -287,45 +288,6 @@ Result<Task> load_task(const RunArguments& arguments, const std::string& path, D
     return task;
 }
 
-// Returns the scenarios in a directory, sorted by name.  Suites and driver files are left out.
-Result<std::vector<std::string>> scenarios_in(const std::string& directory) {
-    std::vector<std::string> found;
-    std::error_code error;
-    for (const auto& entry : std::filesystem::directory_iterator(directory, error)) {
-        if (entry.path().extension() != ".toml") continue;
-        const auto kind = document_kind(entry.path());
-        if (!kind) return kind.error();
-        if (*kind != DocumentKind::kSuite && *kind != DocumentKind::kDriver)
-            found.push_back(entry.path());
-    }
-    std::ranges::sort(found);
-    if (!found.empty()) return found;
-    return Error{Errc::kNotFound, fmt::format("the directory {} has no scenario files", directory)};
-}
-
-// Replaces each suite and each directory with its scenarios.
-Result<std::vector<SuiteEntry>> expand_suites(const std::vector<std::string>& paths) {
-    std::vector<SuiteEntry> all;
-    for (const std::string& path : paths) {
-        if (std::error_code error; std::filesystem::is_directory(path, error)) {
-            const auto inside = scenarios_in(path);
-            if (!inside) return inside.error();
-            for (const std::string& file : *inside) all.push_back({file});
-            continue;
-        }
-        const auto kind = document_kind(path);
-        if (!kind) return kind.error();
-        if (*kind != DocumentKind::kSuite) {
-            all.push_back({path});
-            continue;
-        }
-        const auto suite = load_suite(path);
-        if (!suite) return suite.error();
-        all.insert(all.end(), suite->scenarios.begin(), suite->scenarios.end());
-    }
-    return all;
-}
-
 Result<std::vector<Task>> load_tasks(const RunArguments& given,
                                      const std::vector<SuiteEntry>& entries,
                                      const Registry& registry) {
@@ -347,6 +309,17 @@ Result<std::vector<Task>> load_tasks(const RunArguments& given,
 
 const std::string& name_of(const Task& task) {
     return task.measure ? task.measure->name : task.proof->scenario.name;
+}
+
+Result<std::vector<Task>> select_tasks(std::vector<Task> tasks, const RunArguments& arguments) {
+    std::vector<std::string> names(tasks.size());
+    std::ranges::transform(tasks, names.begin(), [](const Task& task) { return name_of(task); });
+    const auto positions = select_scenarios(names, arguments);
+    if (!positions) return positions.error();
+    std::vector<Task> selected;
+    selected.reserve(positions->size());
+    for (const std::size_t position : *positions) selected.push_back(std::move(tasks[position]));
+    return selected;
 }
 
 ProofEnd run_task(const RunArguments& arguments, const Task& task, const Registry& registry,
@@ -397,18 +370,22 @@ Result<std::string> validate_driver_file(const std::string& path, const Registry
 }
 
 // What is in it: "3 rows, 2 systems".
-Result<std::string> validate_file(const std::string& path, const Registry& registry) {
+Result<std::string> validate_file(const RunArguments& arguments, const std::string& path,
+                                  const Registry& registry) {
     const auto kind = document_kind(path);
     if (!kind) return kind.error();
     if (*kind == DocumentKind::kSuite) {
         const auto suite = load_suite(path);
         if (!suite) return suite.error();
-        if (const auto tasks = load_tasks({}, suite->scenarios, registry); !tasks)
+        if (const auto tasks = load_tasks(arguments, suite->scenarios, registry); !tasks)
             return tasks.error();
         return fmt::format("{} scenarios", suite->scenarios.size());
     }
+    if (*kind == DocumentKind::kDriver && !arguments.overrides.empty())
+        return Error{Errc::kInvalidArgument,
+                     path + ": --set applies to scenarios, not to driver files"};
     if (*kind == DocumentKind::kDriver) return validate_driver_file(path, registry);
-    const auto task = load_task({}, path, *kind, registry);
+    const auto task = load_task(arguments, path, *kind, registry);
     if (!task) return task.error();
     if (task->measure && task->measure->rows.size() == 1 &&
         task->measure->rows.front().workload.stream.enabled()) {
@@ -493,7 +470,8 @@ ExitCode run_command(const RunArguments& given, const Registry& registry, Prover
     arguments.scenarios.clear();
     for (const SuiteEntry& entry : *entries) arguments.scenarios.push_back(entry.path);
     // All scenarios are checked before the first one runs.
-    const auto tasks = load_tasks(arguments, *entries, registry);
+    auto tasks = load_tasks(arguments, *entries, registry);
+    if (tasks) tasks = select_tasks(std::move(*tasks), given);
     if (!tasks) {
         complain(tasks.error());
         return ExitCode::kUsage;
@@ -525,7 +503,8 @@ ExitCode run_command(const RunArguments& given, const Registry& registry, Prover
     const auto ends = run_tasks(arguments, *tasks, registry, prover, terminal, benchmarks);
     // A signal between two scenarios is in neither one's exit code.
     const ExitCode worst = worse(worst_of(ends), exit_code_of_signal());
-    if (ends.size() > 1 && terminal.output == Output::kText) {
+    const bool is_selection = !given.shard.empty() || !given.scenario_patterns.empty();
+    if ((ends.size() > 1 || is_selection) && terminal.output == Output::kText) {
         if (std::ranges::any_of(*tasks, proves)) print_summary(*tasks, ends);
         if (!benchmarks.empty()) fmt::print("{}", render_run_summary(benchmarks));
     }
@@ -561,12 +540,11 @@ ExitCode list_command(const Registry& registry, Output output) {
     return ExitCode::kOk;
 }
 
-ExitCode validate_command(const std::vector<std::string>& paths, const Registry& registry,
-                          Output output) {
+ExitCode validate_command(const RunArguments& arguments, const Registry& registry, Output output) {
     nlohmann::json documents = nlohmann::json::array();
     ExitCode code = ExitCode::kOk;
-    for (const std::string& path : paths) {
-        const auto what = validate_file(path, registry);
+    for (const std::string& path : arguments.scenarios) {
+        const auto what = validate_file(arguments, path, registry);
         if (!what) code = ExitCode::kUsage;
         if (output == Output::kJson) {
             documents.push_back({{"path", path},

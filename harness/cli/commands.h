@@ -46,7 +46,9 @@ struct RunArguments {
     std::uint64_t scale_down = 1;
     std::vector<std::string> workers;
     std::string token_file;
-    std::vector<std::string> rows;  // Shell patterns.  Without any, all rows run.
+    std::vector<std::string> scenario_patterns = {};  // Shell patterns.  Empty selects all.
+    std::string shard = {};                           // "K/N", or "" for all scenarios.
+    std::vector<std::string> rows;                    // Shell patterns.  Without any, all rows run.
 };
 
 // Measures, resilience scenarios and suites of either.  `prover` may be null.
@@ -56,8 +58,7 @@ ExitCode run_command(const RunArguments& arguments, const Registry& registry, Pr
 ExitCode run_benchmark(const RunArguments& arguments, const Scenario& scenario,
                        const Registry& registry, const Terminal& terminal);
 ExitCode list_command(const Registry& registry, Output output);
-ExitCode validate_command(const std::vector<std::string>& paths, const Registry& registry,
-                          Output output);
+ExitCode validate_command(const RunArguments& arguments, const Registry& registry, Output output);
 
 // Returns the exit code for SIGINT or SIGTERM, or kOk if neither has been received.
 ExitCode exit_code_of_signal();

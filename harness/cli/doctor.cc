@@ -2,10 +2,13 @@
 
 #include <fmt/color.h>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
+#include <map>
 #include <nlohmann/json.hpp>
 
+#include "harness/cli/prover.h"
 #include "harness/driver/settings.h"
 #include "harness/metrics/build_facts.h"
 #include "harness/runner/warnings.h"
@@ -149,6 +152,18 @@ Finding floor_finding(const MachineSurvey& survey) {
                    "results of durability class disk will not apply to real disks");
 }
 
+// Maps each obstacle to the faults that it prevents.  The faults that can be injected are under "".
+using FaultsByObstacle = std::map<std::string, std::vector<std::string>>;
+
+FaultsByObstacle survey_faults(Prover* prover) {
+    FaultsByObstacle faults;
+    for (const FaultKind kind : all_fault_kinds()) {
+        const Status possible = prover == nullptr ? no_prover() : prover->check_can_inject(kind);
+        faults[possible ? "" : possible.error().message].emplace_back(fault_name(kind));
+    }
+    return faults;
+}
+
 std::string_view health_name(Health health) {
     switch (health) {
         case Health::kOk: return "ok";
@@ -180,7 +195,13 @@ void print_text(const std::vector<Finding>& findings, bool colours) {
     }
 }
 
-void print_json(const std::vector<Finding>& findings, const MachineSurvey& survey) {
+void print_json(const std::vector<Finding>& findings, const MachineSurvey& survey,
+                const FaultsByObstacle& faults) {
+    nlohmann::json by_name = nlohmann::json::object();
+    for (const auto& [obstacle, names] : faults) {
+        for (const std::string& name : names)
+            by_name[name] = {{"available", obstacle.empty()}, {"advice", obstacle}};
+    }
     nlohmann::json list = nlohmann::json::array();
     for (const Finding& found : findings) {
         list.push_back({{"topic", found.topic},
@@ -195,6 +216,7 @@ void print_json(const std::vector<Finding>& findings, const MachineSurvey& surve
     };
     const nlohmann::json document = {{"schema", "walrus.doctor/v1"},
                                      {"findings", list},
+                                     {"faults", by_name},
                                      {"host", survey.host},
                                      {"floor",
                                       {{"overwrite", floor(survey.floor.overwrite_ns)},
@@ -238,13 +260,22 @@ std::vector<Finding> diagnose_drivers(const Registry& registry) {
     return findings;
 }
 
-ExitCode doctor_command(const std::string& data_directory, const Registry& registry,
+ExitCode doctor_command(const std::string& data_directory, const Registry& registry, Prover* prover,
                         const Terminal& terminal) {
     const MachineSurvey survey = survey_machine(data_directory, machine_clock());
     std::vector<Finding> findings = diagnose(survey);
     std::ranges::move(diagnose_drivers(registry), std::back_inserter(findings));
+    const FaultsByObstacle faults = survey_faults(prover);
+    for (const auto& [obstacle, names] : faults) {
+        findings.push_back(
+            {.topic = "faults",
+             .health = obstacle.empty() ? Health::kOk : Health::kWarn,
+             .what = fmt::format("this user {} inject {}", obstacle.empty() ? "can" : "cannot",
+                                 fmt::join(names, ", ")),
+             .advice = obstacle});
+    }
     if (terminal.output == Output::kJson) {
-        print_json(findings, survey);
+        print_json(findings, survey, faults);
     } else {
         print_text(findings, terminal.colours);
     }

@@ -24,7 +24,7 @@ std::vector<Finding> diagnose(const MachineSurvey& survey);
 std::vector<Finding> diagnose_drivers(const Registry& registry);
 
 // Surveys the machine and `data_directory`; kSetupFailed when a finding is kFail.
-ExitCode doctor_command(const std::string& data_directory, const Registry& registry,
+ExitCode doctor_command(const std::string& data_directory, const Registry& registry, Prover* prover,
                         const Terminal& terminal);
 
 }  // namespace walrus::harness

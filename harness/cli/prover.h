@@ -113,6 +113,8 @@ public:
     virtual ExitCode explore(const ProofTask& task, const ExploreOptions& limits,
                              const Registry& registry, const RunOptions& options,
                              const Terminal& terminal) = 0;
+    // Fails, and says what to do, if this user cannot inject the fault on this host.
+    virtual Status check_can_inject(FaultKind kind) = 0;
     // Returns the function that sets up a benchmark's named conditions.
     virtual TestbedFactory testbed_factory() = 0;
     // Returns the function that starts the object store of a row with steps.

@@ -4,12 +4,16 @@
   scenario_files_test.py HARNESS PROJECT [Class.method]
 """
 
+import contextlib
 import csv
 import io
 import json
+import os
 import re
+import signal
 import subprocess
 import sys
+import tarfile
 import tempfile
 import unittest
 from pathlib import Path
@@ -150,7 +154,65 @@ class Reading(FileCase):
         self.assertIn("set only one", self.validate(check + "patience = 2\ntimeout_multiplier = 2"))
 
 
+class Released(FileCase):
+    def test_the_scenario_and_driver_files_of_every_release_still_load(self):
+        """The archive holds the directory `scenarios` of each release, without its documents."""
+        with tarfile.open(PROJECT / "harness/scenario/testdata/released.tar.xz") as archive:
+            archive.extractall(self.work)
+        paths = [*self.work.rglob("*.toml"), *self.work.rglob("*.yaml")]
+        self.assertGreater(len(paths), 300)
+        files = json.loads(harness("-o", "json", "validate", *paths))
+        self.assertEqual([each["problems"] for each in files if not each["ok"]], [])
+
+
+class Options(FileCase):
+    def test_validate_applies_overrides(self):
+        output = harness("validate", "--set", "load.producers=[1, 2]", self.write(BENCHMARK))
+        self.assertIn("ok (2 rows", output)
+
+    def test_a_part_of_a_suite_can_be_selected(self):
+        self.write(RESILIENCE + '[load]\ndurability = "process"\n[phases]\n'
+                   'warm_up = "0s"\nsteady = "100ms"\nfault = "0s"\nhealed = "10ms"\n')
+        suite = self.write('name = "v"\nkind = "suite"\nscenarios = ["s.toml"]\n'
+                           + "".join(f'[[variant]]\nname = "{name}"\n' for name in "abcd"),
+                           "v.toml")
+        run = ["run", "--out", self.work / "out", suite]
+        output = harness(*run, "--scenario", "n-[bc]", "--scenario", "*d", "--shard", "2/2")
+        self.assertEqual(re.findall(r"^  (n-.) ", output.partition("exit code")[2], re.M), ["n-c"])
+        self.assertIn("no scenario matches", harness(*run, "--scenario", "n-e"))
+        self.assertIn("selects none", harness(*run, "--shard", "5/5"))
+        for shard in ("0/2", "3/2", "1", "a/b"):
+            self.assertIn("is not K/N", harness(*run, "--shard", shard))
+
+    def test_doctor_says_what_a_fault_lacks(self):
+        done = subprocess.run([HARNESS, "-o", "json", "doctor", "--data", self.work],
+                              env={**os.environ, "PATH": str(self.work)}, stdout=subprocess.PIPE)
+        faults = json.loads(done.stdout)["faults"]
+        self.assertTrue(faults["kill"]["available"])
+        self.assertFalse(faults["cut-object-store"]["available"])
+        self.assertIn("--with-minio", faults["cut-object-store"]["advice"])
+
+
 class Running(FileCase):
+    def test_an_interrupted_rate_search_reports_its_finished_steps(self):
+        scenario = self.write(BENCHMARK + 'measure = "max-rate"\np99 = "1h"\nworkload = '
+                              '{ rate = 10, payload_bytes = 1000, duration = "400ms" }\n')
+        data = self.work / "data"
+        data.mkdir()
+        with subprocess.Popen([HARNESS, "run", "--no-gate", "--out", self.work / "out", "--data",
+                               data, scenario], stdout=subprocess.PIPE, text=True) as run:
+            # A step that has written a record is finished before the search ends.
+            while run.poll() is None and not any(
+                    os.path.getsize(Path(directory, name)) >= 1000
+                    for directory, _, names in os.walk(data) if "r0-" in directory
+                    for name in names):
+                with contextlib.suppress(subprocess.TimeoutExpired):
+                    run.wait(0.05)
+            run.send_signal(signal.SIGINT)
+            output = run.communicate()[0]
+        self.assertEqual(run.returncode, 130, output)
+        self.assertRegex(output, r"reason\n  10 .* (passed|failed) +\w+")
+
     def test_names_stay_text_in_csv_and_markdown(self):
         scenario = self.write(
             'title = "<b>\\n# x"\nrepetitions = 1\nworkload = { duration = "200ms" }\n'

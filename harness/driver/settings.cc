@@ -20,19 +20,21 @@ struct Unit {
     double factor;
 };
 
-constexpr std::array<Unit, 11> kByteUnits = {{{"", 1},
+constexpr std::array<Unit, 13> kByteUnits = {{{"", 1},
                                               {"B", 1},
                                               {"KiB", 1024.0},
                                               {"MiB", 1024.0 * 1024},
                                               {"GiB", 1024.0 * 1024 * 1024},
                                               {"TiB", 1024.0 * 1024 * 1024 * 1024},
+                                              {"k", 1e3},
+                                              {"M", 1e6},
                                               {"kB", 1e3},
                                               {"KB", 1e3},
                                               {"MB", 1e6},
                                               {"GB", 1e9},
                                               {"TB", 1e12}}};
-constexpr std::array<Unit, 6> kTimeUnits = {
-    {{"ns", 1}, {"us", 1e3}, {"ms", 1e6}, {"s", 1e9}, {"m", 60e9}, {"h", 3600e9}}};
+constexpr std::array<Unit, 7> kTimeUnits = {
+    {{"ns", 1}, {"us", 1e3}, {"ms", 1e6}, {"s", 1e9}, {"m", 60e9}, {"min", 60e9}, {"h", 3600e9}}};
 
 // "<number><spaces><unit>" with a unit of the list, rounded; false when it is not that.
 bool parse_with_unit(std::string_view text, std::span<const Unit> units, std::uint64_t& value) {

@@ -8,11 +8,11 @@ walrus_room(harness_scenario COLD
           scenario_json.cc scenario_parts.cc scenario_toml.cc stream_toml.cc text_encoding.cc
           toml_reader.cc toml_text.cc workload_toml.cc resilience_secrets.cc ageing_toml.cc
           driver_file.cc fault_toml.cc without_faults.cc
-          availability_toml.cc suite_toml.cc steps_toml.cc
+          availability_toml.cc suite_toml.cc steps_toml.cc key_names.cc
   DEPS         walrus::base walrus::harness_driver nlohmann_json::nlohmann_json
   PRIVATE_DEPS fmt::fmt tomlplusplus::tomlplusplus yaml-cpp
   TESTS        omb_yaml_test.cc resilience_test.cc scenario_test.cc stream_toml_test.cc
-               ageing_toml_test.cc fault_toml_test.cc steps_toml_test.cc
+               ageing_toml_test.cc fault_toml_test.cc steps_toml_test.cc key_names_test.cc
   TEST_DEPS    walrus::testing
 )
 if(WALRUS_BUILD_TESTS)

@@ -1,6 +1,10 @@
 #include "harness/scenario/availability_toml.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
+
+#include "harness/scenario/expectation.h"
 
 namespace walrus::harness {
 namespace {
@@ -61,7 +65,50 @@ std::uint64_t read_availability_limit(TomlTable& table, const AvailabilityKey& k
     return table.count(key.key, 0, 0, is_share ? 100 : 1'000'000);
 }
 
+// Adds a limit of `expect`.  Returns why that is not possible, or "".
+std::string_view add_expected_limit(const NamedLimit& limit, ResilienceScenario& scenario) {
+    if (!scenario.check.availability)
+        describe_offered_load(scenario, scenario.check.availability.emplace());
+    AvailabilityLimits& limits = *scenario.check.availability;
+    // "p99<1s" means that at most 1 % of the records are later than 1 s.
+    const bool is_percentile = limit.name == "p50" || limit.name == "p99";
+    const AvailabilityKey& key = *std::ranges::find(
+        kAvailabilityKeys, is_percentile ? "max_late_percent" : std::string_view(limit.name),
+        &AvailabilityKey::key);
+    if (limit.bound.is_upper_limit == key.is_minimum())
+        return key.is_minimum() ? "needs > or >=" : "needs < or <=";
+    auto value = static_cast<std::uint64_t>(limit.bound.limit);
+    if (value == 0 && (is_percentile || !limit.bound.allows_equal)) return "needs a limit above 0";
+    if (is_percentile) {
+        limits.late_after_ns = value * scenario.check.timeout_multiplier;
+        value = limit.name == "p50" ? 50 : 1;
+    } else if (key.unit == LimitUnit::kNanoseconds) {
+        value *= scenario.check.timeout_multiplier;
+    } else if (key.unit == LimitUnit::kCount && !limit.bound.allows_equal) {
+        --value;
+    }
+    if (!limits.limits.emplace(key.measure, value).second)
+        return "is the second limit on its measure; p50, p99 and late_percent count as one measure";
+    return missing_for_measure(key.measure, scenario, limits);
+}
+
 }  // namespace
+
+void read_expected_limits(const toml::table* check, ResilienceScenario& scenario,
+                          Problems& problems) {
+    if (check == nullptr) return;
+    TomlTable table(*check, "[check]", problems);
+    for (const std::string& text : table.texts("expect")) {
+        if (!is_limit_text(text)) continue;
+        const auto limit = parse_availability_limit(text);
+        if (!limit) {
+            table.problem("expect", limit.error().message);
+        } else if (const std::string_view why = add_expected_limit(*limit, scenario);
+                   !why.empty()) {
+            table.problem("expect", fmt::format("\"{}\" {}", text, why));
+        }
+    }
+}
 
 void read_availability(const toml::table* node, ResilienceScenario& scenario, Problems& problems) {
     if (node == nullptr) return;

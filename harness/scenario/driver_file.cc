@@ -2,9 +2,11 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <filesystem>
 
 #include "harness/driver/file_descriptor.h"
+#include "harness/driver/settings.h"
 #include "harness/driver/shipped_files.h"
 #include "harness/scenario/scenario_parts.h"
 #include "harness/scenario/toml_text.h"
@@ -59,6 +61,23 @@ Status merge_driver_files(std::vector<SystemSpec>& systems, const std::string& s
         system.settings.try_emplace("driver_dir", directory_of(scenario_path));
     }
     return {};
+}
+
+bool speaks_kafka(const SystemSpec& system) {
+    return system.driver == "kafka" || system.driver == "walrusd" || has_kafka_client(system);
+}
+
+Durability default_durability(const SystemSpec& system) {
+    const Settings& settings = system.settings;
+    if (settings.contains("durability.disk")) return Durability::kDisk;
+    if (settings.contains("durability.quorum-disk")) return Durability::kQuorumDisk;
+    const bool has_single_ack = std::ranges::any_of(settings, [](const auto& setting) {
+        return setting.first.ends_with("acks") && setting.second == "1";
+    });
+    SettingsReader reader(settings);
+    const bool is_replicated = reader.number("replication", reader.number("nodes", 1)) > 1;
+    return speaks_kafka(system) && is_replicated && !has_single_ack ? Durability::kQuorumDisk
+                                                                    : Durability::kDisk;
 }
 
 Override replace_systems_with(const std::string& driver_path) {

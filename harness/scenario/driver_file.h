@@ -26,4 +26,10 @@ Status merge_driver_files(std::vector<SystemSpec>& systems, const std::string& s
 // Returns the override that replaces all systems of a scenario with the driver file's system.
 Override replace_systems_with(const std::string& driver_path);
 
+// The next two functions need a system whose driver file has been merged.
+bool speaks_kafka(const SystemSpec& system);
+// Returns the durability class of a scenario that names none.  It is quorum-disk for a system that
+// offers this class instead of disk.
+Durability default_durability(const SystemSpec& system);
+
 }  // namespace walrus::harness

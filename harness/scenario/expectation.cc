@@ -2,12 +2,14 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 #include <cmath>
 #include <string>
 #include <vector>
 
 #include "harness/driver/settings.h"
+#include "harness/scenario/availability_limits.h"
 #include "walrus/base/text.h"
 
 namespace walrus::harness {
@@ -90,6 +92,38 @@ Result<double> parse_count(std::string_view text) {
     if (value && std::isfinite(*value) && *value >= 0) return *value * unit;
     return Error{Errc::kInvalidArgument,
                  fmt::format("\"{}\" is not a count such as 500, 50k or 1.5M", text)};
+}
+
+Result<std::uint64_t> parse_whole_count(std::string_view text) {
+    const auto count = parse_count(text);
+    if (count && *count < 1e15 && std::abs(*count - std::round(*count)) < 1e-6)
+        return static_cast<std::uint64_t>(std::llround(*count));
+    return Error{Errc::kInvalidArgument,
+                 fmt::format("\"{}\" is not a whole number such as 500 or 10k", text)};
+}
+
+Result<NamedLimit> parse_availability_limit(std::string_view text) {
+    const auto short_name = [](const AvailabilityKey& key) {
+        return key.key.substr(key.key.find('_') + 1);
+    };
+    std::vector<std::string_view> names = {"p50", "p99", "max"};
+    std::ranges::transform(kAvailabilityKeys, std::back_inserter(names), short_name);
+    std::string key_name;
+    auto limit = parse_named_limit(
+        text, "write_gap<2s", names, [&](const std::string& name, std::string_view value) {
+            const auto key = std::ranges::find(
+                kAvailabilityKeys, name == "max" ? "wait" : std::string_view(name), short_name);
+            const bool is_percentile = key == kAvailabilityKeys.end();
+            key_name = is_percentile ? std::string_view(name) : key->key;
+            const LimitUnit unit = is_percentile ? LimitUnit::kNanoseconds : key->unit;
+            if (unit == LimitUnit::kPercent && value.ends_with('%')) value.remove_suffix(1);
+            const auto number = unit == LimitUnit::kNanoseconds ? parse_duration_ns(value)
+                                : unit == LimitUnit::kBytes     ? parse_bytes(value)
+                                                                : parse_whole_count(value);
+            return number ? Result<double>(static_cast<double>(*number)) : number.error();
+        });
+    if (limit) limit->name = key_name;
+    return limit;
 }
 
 Result<Expectation> parse_expectation(std::string_view text) {

@@ -1,6 +1,7 @@
 // Expectations: limits such as "p99<20ms" that the results of a row must meet.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -48,7 +49,13 @@ Result<NamedLimit> parse_metric_limit(std::string_view text);
 // Parses a limit for a step, such as "stall<50ms".  The name is that in StepFigures::values.
 Result<NamedLimit> parse_step_limit(std::string_view text);
 
+// Parses a limit for a fault injection run, such as "write_gap<2s".  The name is p50, p99, or a key
+// of [availability].
+Result<NamedLimit> parse_availability_limit(std::string_view text);
+
 // Parses a count such as "500", "50k" or "1.5M".  Fails with kInvalidArgument.
 Result<double> parse_count(std::string_view text);
+// The same, but a fraction is an error.
+Result<std::uint64_t> parse_whole_count(std::string_view text);
 
 }  // namespace walrus::harness

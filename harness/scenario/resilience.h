@@ -84,6 +84,7 @@ inline bool is_permanent(FaultKind kind) {
 }
 // Returns true if the fault needs a disk that can lose unsynced data.
 bool needs_fault_disk(FaultKind kind);
+std::vector<FaultKind> all_fault_kinds();
 // Returns 0 for "n1", and nothing for a name of another form.
 std::optional<std::uint32_t> node_index(std::string_view name);
 // Whether it is of the network, and how many nodes it needs; 0: it is not.
@@ -160,6 +161,7 @@ struct ResilienceLoad : Workload {
     }
 
     Durability durability = Durability::kDisk;
+    bool has_default_durability = true;  // The file names no class, so each system gets its own.
     std::uint64_t settle_ns = 20'000'000'000;  // For consumers to get everything, at the end.
     std::uint64_t retention_ns = 0;  // The topics' retention.ms.  0 means that no record expires.
     ChurnPlan churn = {};

@@ -94,13 +94,6 @@ std::uint32_t small(std::uint64_t value) {
     return static_cast<std::uint32_t>(value);
 }
 
-Durability read_durability(TomlTable& table, Durability fallback) {
-    const std::string name = table.text("durability", std::string(durability_name(fallback)));
-    const auto parsed = parse_durability(name);
-    if (!parsed) table.problem("durability", parsed.error().message);
-    return parsed.value_or(fallback);
-}
-
 // Reads the keys of [load] that describe partitions and consumer groups.
 void read_load_groups(TomlTable& table, ResilienceLoad& load) {
     load.stream.partitions =
@@ -127,15 +120,24 @@ void read_load_groups(TomlTable& table, ResilienceLoad& load) {
     }
 }
 
-void read_load(const toml::table* node, ResilienceLoad& load, Problems& problems) {
+void read_load(const toml::table* node, ResilienceLoad& load, ResiliencePhases& phases,
+               Problems& problems) {
     if (node == nullptr) return;
     TomlTable table(*node, "[load]", problems);
-    load.durability = read_durability(table, load.durability);
+    const auto durability = read_durability(table);
+    load.durability = durability.value_or(load.durability);
+    load.has_default_durability = !durability;
+    phases.warm_up_ns = table.duration_ns("warmup", phases.warm_up_ns);
+    phases.fault_ns = table.duration_ns("duration", phases.fault_ns);
+    if (table.text("load", "open") != "open")
+        table.problem("load",
+                      "must be \"open\", because a fault injection run sends at a fixed rate");
     load.topics = small(table.count("topics", load.topics, 1, kMostTopics));
     load.writers = small(table.count("writers", load.writers, 1, kMostClients));
     load.stream.consumers = small(table.count("consumers", load.stream.consumers, 0, kMostClients));
     load.rate_per_s = table.count("rate_per_s", load.rate_per_s, 1, kMostProofRate);
-    load.payload_bytes = table.bytes("payload_bytes", load.payload_bytes);
+    if (!read_payload_range(table, load))
+        load.payload_bytes = table.bytes("payload_bytes", load.payload_bytes);
     if (load.payload_bytes < kMinPayloadBytes) {
         table.problem("payload_bytes", fmt::format("must be at least {}", kMinPayloadBytes));
     }
@@ -257,8 +259,11 @@ void read_fault(const toml::table& node, ResilienceScenario& scenario, Problems&
     scenario.faults.push_back(plan);
 }
 
-void read_anomalies(TomlTable& table, std::string_view key, std::vector<std::string>& names) {
+void read_anomalies(TomlTable& table, std::string_view key, std::vector<std::string>& names,
+                    bool may_have_limits = false) {
     names = table.texts(key);
+    if (std::erase_if(names, is_limit_text) > 0 && !may_have_limits)
+        table.problem(key, "takes only anomalies; put limits into expect under [check]");
     for (const std::string& name : names) {
         if (std::ranges::find(kAnomalies, name) != kAnomalies.end()) continue;
         table.problem(key, fmt::format("no anomaly is called \"{}\"{}", name,
@@ -269,17 +274,12 @@ void read_anomalies(TomlTable& table, std::string_view key, std::vector<std::str
 void read_check(const toml::table* node, ResilienceCheck& check, Problems& problems) {
     if (node == nullptr) return;
     TomlTable table(*node, "[check]", problems);
-    read_anomalies(table, "expect", check.expect);
+    read_anomalies(table, "expect", check.expect, true);
     read_anomalies(table, "allow", check.allow);
     check.expect_of = table.text("expect_of", "");
     check.may_refuse = table.flag("may_refuse", check.may_refuse);
     check.linearizable_reads = table.flag("linearizable_reads", check.linearizable_reads);
-    // "patience" is the original name of the key.
-    check.timeout_multiplier =
-        table.count("timeout_multiplier", table.count("patience", 1, 1, 100), 1, 100);
-    if (table.has("patience") && table.has("timeout_multiplier")) {
-        table.problem("patience", "is another name for timeout_multiplier; set only one of them");
-    }
+    check.timeout_multiplier = table.count("timeout_multiplier", 1, 1, 100);
     check.first_ack_within_ns = check.timeout_multiplier * table.duration_ns("first_ack_within", 0);
     check.recovered_within_ns = check.timeout_multiplier * table.duration_ns("recovered_within", 0);
     check.recovery_timeout_ns = table.duration_ns("recovery_timeout", check.recovery_timeout_ns);
@@ -294,8 +294,7 @@ void read_system_details(TomlTable& table, const std::string& name, ResilienceSc
     SystemDetails& details = scenario.system_details[name];
     details.title = table.text("title", name);
     details.source = table.text("source", "");
-    const Durability durability = read_durability(table, Durability::kDisk);
-    if (table.has("durability")) details.durability = durability;
+    details.durability = read_durability(table);
     SystemAnomalies& anomalies = scenario.check.by_system[name];
     read_anomalies(table, "expect", anomalies.expect);
     read_anomalies(table, "allow", anomalies.allow);
@@ -326,13 +325,14 @@ ResilienceScenario read_resilience(const toml::table& root, const std::string& p
                  [&](TomlTable& system, const std::string& name) {
                      read_system_details(system, name, scenario);
                  });
-    read_load(table.table("load"), scenario.load, problems);
+    read_load(table.table("load"), scenario.load, scenario.phases, problems);
     scenario.load.stream.payload_file = find_payload_file(scenario.load.stream.payload_file, path);
     read_churn(table.table("churn"), scenario.load.churn, problems);
     read_phases(table.table("phases"), scenario.phases, problems);
     for (const toml::table* fault : table.tables("fault")) read_fault(*fault, scenario, problems);
     read_check(table.table("check"), scenario.check, problems);
     read_availability(table.table("availability"), scenario, problems);
+    read_expected_limits(table.table("check"), scenario, problems);
     read_sampling(table, scenario);
     table.finish();
     const std::string& of = scenario.check.expect_of;
@@ -355,6 +355,10 @@ std::string_view network_name(NetworkKind kind) {
         case NetworkKind::kAuto: return "auto";
     }
     return "unknown";
+}
+
+std::vector<FaultKind> all_fault_kinds() {
+    return {kFaultKinds.begin(), kFaultKinds.end()};
 }
 
 std::string_view fault_name(FaultKind kind) {
@@ -396,8 +400,12 @@ bool needs_fault_disk(const ResilienceScenario& scenario) {
 
 Durability durability_of(const ResilienceScenario& scenario, const SystemSpec& system) {
     const auto details = scenario.system_details.find(system.name);
-    if (details == scenario.system_details.end()) return scenario.load.durability;
-    return details->second.durability.value_or(scenario.load.durability);
+    if (details != scenario.system_details.end() && details->second.durability)
+        return *details->second.durability;
+    const ResilienceLoad& load = scenario.load;
+    return load.has_default_durability && load.durability == Durability::kDisk
+               ? default_durability(system)
+               : load.durability;
 }
 
 ResilienceCheck check_of(ResilienceCheck check, const std::string& system) {
@@ -527,7 +535,11 @@ Result<DocumentKind> document_kind(const std::string& path) {
     if (!text) return text.error();
     const auto root = parse_toml(*text, path, {});
     if (!root) return root.error();
-    const std::string kind = (*root)["kind"].value_or(std::string("measure"));
+    const bool has_faults =
+        root->contains("fault") || root->contains("phases") || root->contains("check");
+    const std::string kind = (*root)["kind"].value_or(
+        std::string(has_faults && !root->contains("row") ? "resilience" : "measure"));
+    if (kind == "benchmark") return DocumentKind::kMeasure;
     for (std::size_t i = 0; i < kKinds.size(); ++i) {
         if (kKinds[i] == kind) return static_cast<DocumentKind>(i);
     }

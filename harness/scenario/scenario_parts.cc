@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "harness/driver/settings.h"
 #include "harness/scenario/text_encoding.h"
 
 namespace walrus::harness {
@@ -12,21 +13,23 @@ namespace {
 
 // The nodes that a path of an override names; a last key that does not exist yet is created by
 // set_value, so that the check for unknown keys can speak about it.
-void set_value(toml::node& node, std::string_view path, const toml::node& value, bool& found) {
+void set_value(toml::node& node, std::string_view path, const toml::node& value, bool& found,
+               bool has_aliases = true) {
     const std::string_view segment = path.substr(0, path.find('.'));
     const bool last = segment.size() == path.size();
     const std::string_view rest = last ? "" : path.substr(segment.size() + 1);
     if (toml::table* table = node.as_table()) {
+        const std::string key(has_aliases ? key_as_written(*table, segment) : segment);
         if (last) {
-            table->insert_or_assign(segment, value);
+            table->insert_or_assign(key, value);
             found = true;
             return;
         }
-        toml::node* inner = table->get(segment);
+        toml::node* inner = table->get(key);
         if (inner == nullptr) {
             inner = &table->insert_or_assign(segment, toml::table{}).first->second;
         }
-        set_value(*inner, rest, value, found);
+        set_value(*inner, rest, value, found, has_aliases && key != "settings");
         return;
     }
     toml::array* array = node.as_array();
@@ -63,6 +66,20 @@ Status apply_override(toml::table& root, const Override& change) {
                  fmt::format("--set {}: the scenario has no such key or list element", change)};
 }
 
+// Returns advice if the line has a number with a unit but without quotes, and otherwise "".
+std::string quoting_advice(std::string_view text, std::uint64_t line) {
+    for (; line > 1; --line) text.remove_prefix(text.find('\n') + 1);
+    text = text.substr(0, text.find_first_of("#\r\n"));
+    for (std::size_t equals = text.find('='); equals != text.npos; equals = text.find('=')) {
+        text.remove_prefix(std::min(text.size(), text.find_first_not_of(" \t[", equals + 1)));
+        const std::string_view value = text.substr(0, text.find_first_of(" \t,]}"));
+        if (value.find_first_not_of("0123456789.e") != value.npos &&
+            (parse_bytes(value) || parse_duration_ns(value)))
+            return fmt::format("; a value with a unit needs quotes, as in \"{}\"", value);
+    }
+    return "";
+}
+
 }  // namespace
 
 Result<toml::table> parse_toml(std::string_view text, const std::string& path,
@@ -73,7 +90,8 @@ Result<toml::table> parse_toml(std::string_view text, const std::string& path,
         root = toml::parse(text, path);
     } catch (const toml::parse_error& error) {
         Problems problems(path);
-        problems.add(error.source().begin.line, error.description());
+        const std::uint64_t line = error.source().begin.line;
+        problems.add(line, fmt::format("{}{}", error.description(), quoting_advice(text, line)));
         return problems.error();
     }
     for (const Override& change : overrides) WALRUS_RETURN_IF_ERROR(apply_override(root, change));

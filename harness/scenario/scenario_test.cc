@@ -269,7 +269,8 @@ TEST(ScenarioErrors, LoadsAndMeasuresNeedWhatBelongsToThemAndNothingElse) {
     };
     EXPECT_THAT(with("load = \"open\""),
                 HasSubstr("x.toml:16: [[row]] workload: load = \"open\" needs rate_per_s"));
-    EXPECT_THAT(with("rate_per_s = 5"), HasSubstr("rate_per_s needs load = \"open\""));
+    EXPECT_THAT(with("load = \"closed\", rate_per_s = 5"),
+                HasSubstr("rate_per_s needs load = \"open\""));
     EXPECT_THAT(with("arrivals = \"poisson\""), HasSubstr("arrivals needs load = \"open\""));
     EXPECT_THAT(with("load = \"burst\""), HasSubstr("needs burst_records"));
     EXPECT_THAT(with("burst_pause = \"1ms\""), HasSubstr("need load = \"burst\""));

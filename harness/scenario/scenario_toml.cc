@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <tuple>
 #include <utility>
 
 #include "harness/driver/file_descriptor.h"
@@ -69,8 +70,7 @@ void check_row(const Row& row, TomlTable& table, const Scenario& scenario) {
         table.problem("systems", fmt::format("no [[system]] is called \"{}\"{}", system,
                                              did_you_mean(system, known)));
     }
-    if (row.systems.empty())
-        table.problem("systems", "is required (the names of the systems to measure)");
+    if (row.systems.empty()) table.problem("systems", "needs at least one [[system]] to measure");
     if (row.baseline.empty()) {
         if (!row.baseline_row.empty()) table.problem("baseline_row", "needs baseline as well");
         return;
@@ -110,6 +110,37 @@ void check_baseline_rows(const Scenario& scenario, Problems& problems) {
     }
 }
 
+// Sets the durability class and the kind of workload, as far as they depend on the row's systems.
+void apply_defaults_of_systems(const Scenario& scenario, WorkloadSweep& sweep, Row& row) {
+    row.durability = sweep.durability.value_or(Durability::kDisk);
+    if (sweep.durability && !sweep.has_producers) return;
+    std::vector<SystemSpec> systems = scenario.systems;
+    std::ignore = merge_driver_files(systems, scenario.path);  // load_scenario() reports the error.
+    bool all_speak_kafka = true;
+    for (SystemSpec& system : systems) {
+        if (std::ranges::count(row.systems, system.name) == 0) continue;
+        system.settings = merged_settings(system.settings, row.settings);
+        if (!sweep.durability)
+            row.durability = std::max(row.durability, default_durability(system));
+        all_speak_kafka = all_speak_kafka && speaks_kafka(system);
+    }
+    if (sweep.has_producers && all_speak_kafka && sweep.partitions.front() == 0)
+        sweep.partitions = {1};
+}
+
+// Applies rate = "auto", which takes its latency limit from `expect` as --rate auto does.
+void make_rate_search(TomlTable& table, Row& row) {
+    if (table.has("measure") && row.measure != Measure::kMaxRate)
+        table.problem("measure", "cannot be combined with rate = \"auto\"");
+    row.measure = Measure::kMaxRate;
+    for (const std::string& text : row.expect) {
+        const auto limit = parse_expectation(text);
+        if (row.p99_ns == 0 && limit && limit->metric == ExpectedMetric::kProduceP99 &&
+            limit->is_upper_limit)
+            row.p99_ns = static_cast<std::uint64_t>(limit->limit);
+    }
+}
+
 void read_row(const toml::table& node, const WorkloadSweep& defaults,
               const StepDefaults& step_defaults, Scenario& scenario, Problems& problems) {
     TomlTable table(node, "[[row]]", problems);
@@ -118,12 +149,7 @@ void read_row(const toml::table& node, const WorkloadSweep& defaults,
     row.line = table.line();
     row.measure = enumerator(table, "measure", row.measure, kMeasures, measure_name);
     row.ending = enumerator(table, "ending", row.ending, kEndings, ending_name);
-    const std::string durability = table.required_text("durability");
-    if (const auto parsed = parse_durability(durability)) {
-        row.durability = *parsed;
-    } else if (!durability.empty()) {
-        table.problem("durability", parsed.error().message);
-    }
+    const std::optional<Durability> durability = read_durability(table);
     row.systems = table.texts("systems");
     row.settings = table.settings("settings");
     row.p99_ns = table.duration_ns("p99", 0);
@@ -131,15 +157,19 @@ void read_row(const toml::table& node, const WorkloadSweep& defaults,
     row.baseline_row = table.text("baseline_row", "");
     row.expect = table.texts("expect");
     read_steps(table, step_defaults, row, problems);
-    if (!row.steps.empty() && !table.has("systems"))
+    if (!table.has("systems"))
         for (const SystemSpec& system : scenario.systems) row.systems.push_back(system.name);
-    WorkloadSweep sweep = with_stream_defaults(
-        read_workload(table.table("workload"), "[[row]] workload",
-                      row.steps.empty() ? defaults : WorkloadSweep{}, problems));
+    WorkloadSweep sweep = read_workload(table.table("workload"), "[[row]] workload",
+                                        row.steps.empty() ? defaults : WorkloadSweep{}, problems);
+    if (durability) sweep.durability = durability;
+    if (!sweep.durability) sweep.durability = defaults.durability;
+    apply_defaults_of_systems(scenario, sweep, row);
+    sweep = with_stream_defaults(std::move(sweep));
     std::string& payload_file = sweep.base.stream.payload_file;
     payload_file = find_payload_file(payload_file, scenario.path);
     const bool has_groups = sweep.partitions.front() > 0 && sweep.base.readers > 0;
     if (has_groups && !table.has("measure")) row.measure = Measure::kTail;
+    if (sweep.searches_rate) make_rate_search(table, row);
     table.finish();
 
     for (Row& expanded : expand(sweep, row)) {

@@ -20,11 +20,20 @@ constexpr std::uint64_t kMaxPayloadPoolBytes = 1 << 30;
 // So many that the client's buffer is the limit, as it is for an application.
 constexpr std::uint64_t kDefaultOutstanding = 100'000;
 
-// Any of these keys makes a workload a Kafka workload.
-constexpr std::array<std::string_view, 15> kStreamKeys = {
-    "partitions",   "topic",           "keys",      "key_distribution",  "compressible_percent",
-    "payload_pool", "payload_file",    "producers", "payload_format",    "groups",
-    "consumers",    "rebalance_every", "max_lag",   "clients_per_topic", "transaction"};
+// Any of these keys makes a workload a Kafka workload, and so does the spelling "groups".
+constexpr std::array<std::string_view, 13> kStreamKeys = {"partitions",
+                                                          "topic",
+                                                          "keys",
+                                                          "key_distribution",
+                                                          "compressible_percent",
+                                                          "payload_pool",
+                                                          "payload_file",
+                                                          "payload_format",
+                                                          "consumers",
+                                                          "rebalance_every",
+                                                          "max_lag",
+                                                          "clients_per_topic",
+                                                          "transaction"};
 
 std::uint32_t small_count(TomlTable& table, std::string_view key, std::uint64_t fallback,
                           std::uint64_t min, std::uint64_t max) {
@@ -81,18 +90,11 @@ void read_stream_keys(TomlTable& table, WorkloadSweep& sweep) {
     const auto is_given = [&](std::string_view key) { return table.has(key); };
     if (table.has("partitions") && !partitions.empty()) {
         sweep.partitions = partitions;
-    } else if (sweep.partitions.front() == 0 && std::ranges::any_of(kStreamKeys, is_given)) {
+    } else if (sweep.partitions.front() == 0 &&
+               (table.has_exactly("groups") || std::ranges::any_of(kStreamKeys, is_given))) {
         sweep.partitions = {1};
     }
-    const auto producers = table.counts("producers", 1, 1, kMaxClients);
-    if (table.has("producers") && !producers.empty()) sweep.writers = producers;
-    if (table.has("producers") && table.has("writers")) {
-        table.problem("producers", "is another name for writers; set only one of them");
-    }
-    if (table.has("groups") && table.has("readers")) {
-        table.problem("groups", "is another name for readers; set only one of them");
-    }
-    base.readers = small_count(table, "groups", base.readers, 0, kMaxClients);
+    sweep.has_producers = sweep.has_producers || table.has_exactly("producers");
     stream.consumers = small_count(table, "consumers", stream.consumers, 1, kMaxClients);
     stream.topic = table.text("topic", stream.topic);
     read_record_keys(table, base);
@@ -104,10 +106,10 @@ void read_stream_keys(TomlTable& table, WorkloadSweep& sweep) {
 }
 
 WorkloadSweep with_stream_defaults(WorkloadSweep sweep) {
+    const bool has_rate = sweep.rate_per_s.front() > 0 || sweep.searches_rate;
+    if (!sweep.has_load && has_rate) sweep.base.load = Load::kOpen;
     if (sweep.partitions.front() == 0) return sweep;
-    if (!sweep.has_load) {
-        sweep.base.load = sweep.rate_per_s.front() > 0 ? Load::kOpen : Load::kWindow;
-    }
+    if (!sweep.has_load && !has_rate) sweep.base.load = Load::kWindow;
     if (!sweep.has_outstanding && sweep.base.load != Load::kClosed) {
         sweep.outstanding = {kDefaultOutstanding};
     }

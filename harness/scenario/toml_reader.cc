@@ -3,7 +3,11 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
+#include <optional>
+
 #include "harness/driver/settings.h"
+#include "harness/scenario/expectation.h"
 
 namespace walrus::harness {
 namespace {
@@ -32,10 +36,32 @@ void flatten(const toml::table& table, const std::string& prefix, Settings& sett
     }
 }
 
+// Returns the value as text, without the unit that the name of its key already states.
+std::string without_unit_of(std::string_view key, const toml::node& node) {
+    std::string text = scalar_text(node);
+    if (key.ends_with("_per_s") && text.ends_with("/s")) text.resize(text.size() - 2);
+    if (key.ends_with("_percent") && text.ends_with('%')) text.pop_back();
+    return text;
+}
+
+// Returns the value of 1000, 1e3 or "1k", and also of "1KiB" for a key that holds bytes.
+std::optional<std::int64_t> whole_number_of(std::string_view key, const toml::node& node) {
+    if (node.is_integer()) return node.value_exact<std::int64_t>();
+    const std::string text = without_unit_of(key, node);
+    if (node.is_string() && key.find("bytes") != std::string_view::npos) {
+        if (const auto bytes = parse_bytes(text)) return static_cast<std::int64_t>(*bytes);
+        return std::nullopt;
+    }
+    const auto count = parse_whole_count(text);
+    if (!count) return std::nullopt;
+    return static_cast<std::int64_t>(*count);
+}
+
 }  // namespace
 
 void Problems::add(std::uint64_t line, std::string_view what) {
-    lines_.push_back(fmt::format("{}:{}: {}", path_, line, what));
+    std::string text = fmt::format("{}:{}: {}", path_, line, what);
+    if (lines_.empty() || lines_.back() != text) lines_.push_back(std::move(text));
 }
 
 Error Problems::error() const {
@@ -49,17 +75,18 @@ TomlTable::TomlTable(const toml::table& table, std::string where, Problems& prob
       line_(table.source().begin.line) {}
 
 std::uint64_t TomlTable::line_of(std::string_view key) const {
-    const auto found = table_.find(key);
+    const auto found = table_.find(key_as_written(table_, key));
     return found == table_.end() ? line_ : found->first.source().begin.line;
 }
 
 void TomlTable::problem(std::string_view key, std::string_view what) {
-    problems_.add(line_of(key), fmt::format("{} {}: {}", where_, key, what));
+    problems_.add(line_of(key),
+                  fmt::format("{} {}: {}", where_, key_as_written(table_, key), what));
 }
 
 const toml::node* TomlTable::take(std::string_view key) {
     known_.emplace(key);
-    return table_.get(key);
+    return table_.get(key_as_written(table_, key));
 }
 
 std::string TomlTable::text(std::string_view key, std::string fallback) {
@@ -79,9 +106,9 @@ std::string TomlTable::required_text(std::string_view key) {
 std::uint64_t TomlTable::checked_count(const toml::node& node, std::string_view key,
                                        std::uint64_t fallback, std::uint64_t least,
                                        std::uint64_t most) {
-    const auto value = node.value_exact<std::int64_t>();
+    const auto value = whole_number_of(key, node);
     if (!value) {
-        problem(key, "must be a whole number");
+        problem(key, "must be a whole number, such as 500 or \"10k\"");
         return fallback;
     }
     if (*value < 0 || static_cast<std::uint64_t>(*value) < least ||
@@ -123,7 +150,7 @@ bool TomlTable::flag(std::string_view key, bool fallback) {
 std::uint64_t TomlTable::bytes(std::string_view key, std::uint64_t fallback) {
     const toml::node* node = take(key);
     if (node == nullptr) return fallback;
-    const auto parsed = parse_bytes(scalar_text(*node));
+    const auto parsed = parse_bytes(without_unit_of(key, *node));
     if (!parsed) problem(key, parsed.error().message);
     return parsed.value_or(fallback);
 }
@@ -140,6 +167,7 @@ std::vector<std::string> TomlTable::texts(std::string_view key) {
     std::vector<std::string> values;
     const toml::node* node = take(key);
     if (node == nullptr) return values;
+    if (node->is_string()) return {scalar_text(*node)};
     const toml::array* array = node->as_array();
     if (array == nullptr) {
         problem(key, "must be a list of strings");
@@ -188,9 +216,22 @@ std::vector<const toml::table*> TomlTable::tables(std::string_view key) {
 }
 
 void TomlTable::finish() {
-    const std::vector<std::string_view> known(known_.begin(), known_.end());
+    std::vector<std::string_view> known(known_.begin(), known_.end());
+    // These two aliases are the usual names in a Kafka workload, so they are suggested too.
+    if (known_.contains("writers")) known.emplace_back("producers");
+    if (known_.contains("readers")) known.emplace_back("groups");
     for (const auto& [key, node] : table_) {
         if (known_.contains(key.str())) continue;
+        const std::string_view written = key.str();
+        const auto meant = std::ranges::find_if(
+            known, [&](std::string_view name) { return is_same_key(name, written); });
+        if (meant != known.end()) {
+            const std::string_view taken = key_as_written(table_, *meant);
+            if (taken != written)
+                problem(written,
+                        fmt::format("is another name for {}; set only one of them", taken));
+            continue;
+        }
         problems_.add(key.source().begin.line,
                       fmt::format("{}: unknown key \"{}\"{}", where_, key.str(),
                                   did_you_mean(key.str(), known)));

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "harness/driver/driver.h"
+#include "harness/scenario/key_names.h"
 
 namespace walrus::harness {
 
@@ -29,13 +30,21 @@ private:
 };
 
 // Takes values out of one table; finish() adds a problem for each key nobody asked for.
+// A key is also found under its aliases (key_names.h).
 class TomlTable {
 public:
     // `where` names the table in messages, e.g. "[[row]]".
     TomlTable(const toml::table& table, std::string where, Problems& problems);
 
-    bool has(std::string_view key) const { return table_.contains(key); }
-    bool is_list(std::string_view key) const { return table_[key].is_array(); }
+    bool has(std::string_view key) const { return table_.contains(key_as_written(table_, key)); }
+    bool has_exactly(std::string_view key) const { return table_.contains(key); }
+    bool is_list(std::string_view key) const {
+        return table_[key_as_written(table_, key)].is_array();
+    }
+    // Returns the value if it is a string, and otherwise "".  The key does not count as read.
+    std::string peek_text(std::string_view key) const {
+        return table_[key_as_written(table_, key)].value_or(std::string());
+    }
     std::uint64_t line() const { return line_; }
     // The line of `key`, or of the table when it is absent.
     std::uint64_t line_of(std::string_view key) const;
@@ -50,6 +59,7 @@ public:
     // One number or an array of them.
     std::vector<std::uint64_t> counts(std::string_view key, std::uint64_t fallback,
                                       std::uint64_t least, std::uint64_t most);
+    // One string or an array of them.
     std::vector<std::string> texts(std::string_view key);
     // Returns the scalars of a table as text.  The names of nested tables are joined with dots.
     Settings settings(std::string_view key);

@@ -27,7 +27,7 @@ Result<std::string> scenario_without_faults(const ProofTask& task, const SystemS
     if (!root) return std::move(root).error();
     for (const char* key :
          {"availability", "fault", "fault_title", "sample_every", "seed", "system", "title"}) {
-        root->erase(key);
+        root->erase(key_as_written(*root, key));
     }
     // Anomalies that accompany an expected one are allowed only because of the original faults.
     const ResilienceCheck check = check_of(scenario.check, system.name);
@@ -35,8 +35,10 @@ Result<std::string> scenario_without_faults(const ProofTask& task, const SystemS
     if (check.expect.empty()) allowed.insert(allowed.end(), check.allow.begin(), check.allow.end());
     toml::table kept{{"allow", std::move(allowed)},
                      {"timeout_multiplier", static_cast<std::int64_t>(check.timeout_multiplier)}};
-    if (const auto timeout = (*root)["check"]["recovery_timeout"])
-        kept.insert("recovery_timeout", timeout);
+    if (const toml::table* given = (*root)["check"].as_table()) {
+        if (const auto timeout = (*given)[key_as_written(*given, "recovery_timeout")])
+            kept.insert("recovery_timeout", timeout);
+    }
     if (check.linearizable_reads) kept.insert("linearizable_reads", true);
     // In the file, may_refuse concerns the original faults.  As an override, it concerns the new
     // ones.

@@ -141,6 +141,30 @@ void check_reading(const Row& row, TomlTable& table) {
 
 }  // namespace
 
+std::optional<Durability> read_durability(TomlTable& table) {
+    const auto parsed = parse_durability(table.text("durability", "disk"));
+    if (!parsed) table.problem("durability", parsed.error().message);
+    if (!parsed || !table.has("durability")) return std::nullopt;
+    return *parsed;
+}
+
+bool read_payload_range(TomlTable& table, Workload& workload) {
+    const std::size_t dash = table.peek_text("payload_bytes").find('-');
+    if (dash == std::string::npos) return false;
+    const std::string range = table.text("payload_bytes", "");
+    const std::uint64_t min_bytes = parse_bytes(range.substr(0, dash)).value_or(0);
+    const std::uint64_t max_bytes = parse_bytes(range.substr(dash + 1)).value_or(0);
+    if (min_bytes == 0 || max_bytes < min_bytes || max_bytes > kMaxPayloadBytes) {
+        table.problem("payload_bytes",
+                      fmt::format("\"{}\" is not a range such as \"200-8KiB\" between 1 and {}",
+                                  range, format_bytes(kMaxPayloadBytes)));
+        return true;
+    }
+    workload.payload_bytes = min_bytes;
+    workload.payload_bytes_max = max_bytes;
+    return true;
+}
+
 WorkloadSweep read_workload(const toml::table* node, const std::string& where,
                             const WorkloadSweep& from, Problems& problems) {
     WorkloadSweep sweep = from;
@@ -157,8 +181,19 @@ WorkloadSweep read_workload(const toml::table* node, const std::string& where,
     swept("batch", sweep.batch, 1, kMaxBatch);
     swept("outstanding", sweep.outstanding, 1, kMaxOutstanding);
     swept("topics", sweep.topics, 1, kMaxTopics);
-    swept("payload_bytes", sweep.payload_bytes, 1, kMaxPayloadBytes);
-    swept("rate_per_s", sweep.rate_per_s, 1, kMaxRatePerS);
+    if (read_payload_range(table, base)) {
+        sweep.payload_bytes = {base.payload_bytes};
+    } else {
+        swept("payload_bytes", sweep.payload_bytes, 1, kMaxPayloadBytes);
+    }
+    if (const std::string rate = table.peek_text("rate_per_s"); rate == "max" || rate == "auto") {
+        sweep.searches_rate = table.text("rate_per_s", "") == "auto";
+        sweep.rate_per_s = {0};
+    } else {
+        sweep.searches_rate = sweep.searches_rate && !table.has("rate_per_s");
+        swept("rate_per_s", sweep.rate_per_s, 1, kMaxRatePerS);
+    }
+    if (const auto durability = read_durability(table)) sweep.durability = durability;
     base.arrivals = enumerator(table, "arrivals", base.arrivals, kArrivals, arrivals_name);
     read_bursts(table, base.bursts);
     base.readers = static_cast<std::uint32_t>(table.count("readers", base.readers, 0, kMaxReaders));

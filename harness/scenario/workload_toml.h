@@ -4,6 +4,7 @@
 #include <toml++/toml.h>
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -29,6 +30,9 @@ struct WorkloadSweep {
     std::vector<std::uint64_t> rate_per_s = {0};
     std::vector<std::uint64_t> partitions = {0};
     // A table has set the key, so the default of a Kafka workload does not apply.
+    std::optional<Durability> durability = {};
+    bool searches_rate = false;  // The rate is "auto".
+    bool has_producers = false;  // The key writers is spelled "producers".
     bool has_load = false;
     bool has_outstanding = false;
 };
@@ -53,5 +57,10 @@ Enum enumerator(TomlTable& table, std::string_view key, Enum fallback,
     table.problem(key, "unknown value \"" + name + "\"" + did_you_mean(name, names));
     return fallback;
 }
+
+// Returns the key durability, or nothing if it is absent or invalid.
+std::optional<Durability> read_durability(TomlTable& table);
+// Reads a payload_bytes such as "200-8KiB".  Returns false if the key holds no range.
+bool read_payload_range(TomlTable& table, Workload& workload);
 
 }  // namespace walrus::harness

@@ -12,7 +12,9 @@
 #include "harness/driver/file_descriptor.h"
 #include "harness/resilience/conditions/emulated_testbed.h"
 #include "harness/resilience/explore/explorer.h"
+#include "harness/resilience/fault/fault.h"
 #include "harness/resilience/fault/object_store_server.h"
+#include "harness/resilience/faultfs/private_mounts.h"
 #include "harness/resilience/losses/loss_table.h"
 #include "harness/resilience/matrix.h"
 #include "harness/resilience/outages/outage_picture.h"
@@ -114,6 +116,14 @@ public:
         }
         std::fflush(stdout);
         return end;
+    }
+
+    Status check_can_inject(FaultKind kind) override {
+        WALRUS_RETURN_IF_ERROR(check_host_can_inject(kind));
+        if (is_object_store_fault(kind)) return ObjectStoreServer::check_present();
+        const bool mounts =
+            kind == FaultKind::kDiskFull || needs_fault_disk(kind) || limits_disk(kind);
+        return mounts ? check_private_mounts() : Status();
     }
 
     Status report_matrix(const std::vector<MatrixRow>& rows, const std::string& directory,
