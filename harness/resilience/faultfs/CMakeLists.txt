@@ -1,8 +1,8 @@
 walrus_room(harness_faultfs
   HEADERS disk_throttle.h fault_disk.h node_disks.h private_mounts.h volume.h undo_log.h
-          inode_table.h
+          inode_table.h call_trace.h
   SOURCES fault_disk.cc fault_rules.cc private_mounts.cc sync_interceptor.cc undo_log.cc
-          disk_throttle.cc node_disks.cc volume.cc
+          disk_throttle.cc node_disks.cc volume.cc call_trace.cc
   DEPS         walrus::base walrus::harness_driver walrus::harness_history walrus::harness_metrics
   PRIVATE_DEPS fmt::fmt walrus::harness_network
   LABEL        system

@@ -252,6 +252,19 @@ Status FaultDisk::heal(const std::string& directory) {
     return tell("clear " + inside(directory));
 }
 
+Status FaultDisk::start_trace(const FileDescriptor& file, const std::optional<CallFault>& fault) {
+    WALRUS_RETURN_IF_ERROR(tell("trace " + shared_path(file)));
+    if (!fault) return {};
+    return tell(fmt::format("arm {} {} {}", static_cast<int>(fault->effect), fault->skipped,
+                            fault->signature));
+}
+
+Result<bool> FaultDisk::end_call_fault() {
+    const auto answer = ask("end-fault");
+    if (!answer) return answer.error();
+    return *answer == "1";
+}
+
 Result<DiskFacts> FaultDisk::facts() {
     const auto answer = ask("stats");
     if (!answer) return answer.error();

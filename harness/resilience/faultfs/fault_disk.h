@@ -16,6 +16,7 @@
 #include "harness/driver/disk_model.h"
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/supervised_process.h"
+#include "harness/resilience/faultfs/call_trace.h"
 #include "harness/resilience/history/power_cut.h"
 #include "walrus/base/result.h"
 
@@ -82,6 +83,12 @@ public:
     // Passes every read, write and sync in the directory through the DiskThrottle in that file.
     Status throttle(const std::string& directory, const std::string& throttle_path);
     Result<DiskFacts> facts();
+
+    // Empties `file`, and traces all further calls into it.  cut_power() no longer works
+    // afterwards.
+    Status start_trace(const FileDescriptor& file, const std::optional<CallFault>& fault);
+    // Returns true if the fault of the trace has struck.  Later calls then succeed.
+    Result<bool> end_call_fault();
 
 private:
     struct Node {

@@ -115,6 +115,18 @@ TEST_F(FaultDiskTest, APosixCutSaysWhichNamesExt4WouldHaveKept) {
     EXPECT_FALSE(cut->changes[1].is_kept_by_ext4);
 }
 
+TEST_F(FaultDiskTest, PreallocatedAndZeroFilledFilesTakeNoSpace) {
+    make_durable("log", "old");
+    ASSERT_EQ(::fallocate(open("log", O_RDWR).get(), 0, 0, 8 << 20), 0);
+    write(open("log", O_RDWR), std::string(4 << 20, 0), 0);
+    struct stat attributes {};
+    ASSERT_EQ(::stat(path("log").c_str(), &attributes), 0);
+    EXPECT_LT(attributes.st_blocks, 64);
+    EXPECT_TRUE(content("log") == std::string(8 << 20, 0));
+    lose_power();
+    EXPECT_EQ(content("log"), "old");
+}
+
 TEST_F(FaultDiskTest, AnAppendIsTornAtSectorBoundariesAndItsSyncedStartIsNotReported) {
     make_durable("log", std::string(416, 'a'));
     write(open("log", O_RDWR), std::string(100'000, 'b'), 416);

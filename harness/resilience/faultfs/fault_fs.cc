@@ -136,6 +136,7 @@ std::string FaultFs::sync_tree(const std::string& below, bool can_fail) {
         if (is_below(directory, below)) return fmt::format("ok {} 1", EAGAIN);
     }
     const FaultEffect effect = rules_.effect_on(DiskOp::kSync, below, can_fail);
+    if (trace_) trace_->append({.kind = CallKind::kSyncAll});
     undo_.tree_synced(below, effect.error == 0);
     if (effect.error == 0) {
         directories_.tree_synced(below);
@@ -163,6 +164,7 @@ Result<std::string> FaultFs::obey(const std::string& line) {
     std::istringstream words(line);
     std::string verb;
     words >> verb;
+    if (verb == "trace" || verb == "arm" || verb == "end-fault") return control_trace(line);
     if (verb == "model") {
         const auto model = parse_disk_model(path_from(words));
         if (!model) return bad_line(line);
@@ -203,6 +205,25 @@ Result<std::string> FaultFs::obey(const std::string& line) {
         return std::string("ok");
     }
     return add_rule(line);
+}
+
+Result<std::string> FaultFs::control_trace(const std::string& line) {
+    std::istringstream words(line);
+    std::string verb;
+    words >> verb;
+    if (verb == "trace") {
+        auto file = open_file(path_from(words), O_WRONLY | O_TRUNC);
+        if (!file) return std::move(file).error();
+        trace_.emplace(std::move(*file));
+        return std::string("ok");
+    }
+    if (!trace_) return bad_line(line);
+    if (verb == "end-fault") return fmt::format("ok {:d}", trace_->end_fault());
+    int effect = 0;
+    std::uint64_t skipped = 0;
+    if (!(words >> effect >> skipped)) return bad_line(line);
+    trace_->arm({static_cast<CallFault::Effect>(effect), path_from(words), skipped});
+    return std::string("ok");
 }
 
 Result<std::string> FaultFs::add_rule(const std::string& line) {

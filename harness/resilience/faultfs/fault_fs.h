@@ -10,6 +10,7 @@
 
 #include "harness/driver/file_descriptor.h"
 #include "harness/metrics/paced_clock.h"
+#include "harness/resilience/faultfs/call_trace.h"
 #include "harness/resilience/faultfs/directory_log.h"
 #include "harness/resilience/faultfs/disk_throttle.h"
 #include "harness/resilience/faultfs/fault_rules.h"
@@ -27,6 +28,9 @@ public:
 
     // Does what a line says, and returns the answer:
     //   model NAME                          the disk model of power cuts: ext4 or posix
+    //   trace FILE                          starts a new CallTrace, which rules out power-loss
+    //   arm EFFECT SKIPPED SIGNATURE        a CallFault for that trace
+    //   end-fault                           1 if that fault has struck, and otherwise 0
     //   stall BELOW                         syncs wait, until power-off
     //   power-off BELOW                     syncs fail and have no effect, until power-loss
     //   power-loss SEED TORN_BYTES INODE BELOW
@@ -58,6 +62,7 @@ private:
 
     // These methods require mutex_.
     Result<std::string> obey(const std::string& line);
+    Result<std::string> control_trace(const std::string& line);
     Result<std::string> add_rule(const std::string& line);
     std::string cut_power(const PowerCut& plan, InodeId watched);
     // Makes everything at or below a path durable, and returns the response to "syncfs".
@@ -70,6 +75,7 @@ private:
     FaultRules rules_;
     std::mutex mutex_;  // Guards the members below, and every change of the backing directory.
     DiskModel model_ = DiskModel::kPosix;
+    std::optional<CallTrace> trace_;
     InodeTable inodes_;
     UndoLog undo_;
     DirectoryLog directories_{undo_, kernel_clock()};

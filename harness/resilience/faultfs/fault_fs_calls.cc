@@ -7,6 +7,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <chrono>
@@ -41,6 +42,16 @@ double attribute_timeout_s(const struct stat& attributes) {
     return S_ISDIR(attributes.st_mode) ? 1 : 0;
 }
 
+// These two return 0 or an errno value.
+int extend_file(int file, off_t size) {
+    return ::lseek(file, 0, SEEK_END) >= size ? 0 : errno_of(::ftruncate(file, size));
+}
+int write_hole(int file, off_t offset, off_t size) {
+    if (::fallocate(file, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, offset, size) != 0)
+        return errno;
+    return extend_file(file, offset + size);
+}
+
 }  // namespace
 
 // One request of the kernel.  It holds the file system's lock, except while a fault delays it.
@@ -68,21 +79,26 @@ public:
         return reply(fuse_reply_none);
     }
     int mknod(const char* name, mode_t mode, dev_t device) {
+        if (const int error = admit(creation(name, mode))) return error;
         return ::mknodat(fd(), name, mode, device) == 0 ? reply_created(name) : errno;
     }
     int mkdir(const char* name, mode_t mode) {
+        if (const int error = admit(creation(name, S_IFDIR))) return error;
         return ::mkdirat(fd(), name, mode) == 0 ? reply_created(name) : errno;
     }
     int symlink(const char* name, const char* target) {
+        if (const int error = admit(creation(name, S_IFLNK, target))) return error;
         return ::symlinkat(target, fd(), name) == 0 ? reply_created(name) : errno;
     }
     int link(const char* name, fuse_ino_t target) {
         // The descriptor's own name may be gone.  The kernel only requires that some link remains.
         const std::string source = inode_of(target).proc_path();
+        if (const int error = admit(on_name(CallKind::kLink, name))) return error;
         if (::linkat(AT_FDCWD, source.c_str(), fd(), name, AT_SYMLINK_FOLLOW) != 0) return errno;
         fuse_entry_param found{};
         if (const int error = look_up(name, found)) return error;
         fs_.directories_.created(entry(name), found.attr);
+        trace_with(found.attr);
         update_path(entry(name));
         return reply(fuse_reply_entry, &found);
     }
@@ -91,9 +107,17 @@ public:
         if (::readlinkat(fd(), "", target.data(), PATH_MAX) < 0) return errno;
         return reply(fuse_reply_readlink, target.data());
     }
-    int remove(const char* name) { return fs_.directories_.remove(entry(name)); }
+    int remove(const char* name) {
+        if (const int error = admit(on_name(CallKind::kRemove, name))) return error;
+        return trace(fs_.directories_.remove(entry(name)));
+    }
     int rename(const char* name, fuse_ino_t new_parent, const char* new_name, unsigned flags) {
         const DirectoryEntry to{inode_of(new_parent).shared_from_this(), new_name};
+        DiskCall call =
+            on_name(flags == RENAME_EXCHANGE ? CallKind::kExchange : CallKind::kRename, name);
+        call.new_path = to.path();
+        call.new_directory = to.directory->id.second;
+        if (const int error = admit(std::move(call))) return error;
         const bool replaces = ::faccessat(to.directory_fd(), new_name, F_OK, 0) == 0;
         if (const int error = fs_.directories_.rename(entry(name), to, flags)) return error;
         // ext4 writes a file's data before a rename that replaces another file (auto_da_alloc).
@@ -104,7 +128,7 @@ public:
         }
         update_path(entry(name));
         update_path(to);
-        return 0;
+        return trace();
     }
 
     // --- attributes ---
@@ -124,6 +148,12 @@ public:
             if (::fchownat(fd(), "", user, group, AT_EMPTY_PATH) != 0) return errno;
         }
         if (has(FUSE_SET_ATTR_MODE) && ::chmod(path.c_str(), wanted->st_mode) != 0) return errno;
+        struct stat attributes {};
+        if (has(FUSE_SET_ATTR_MODE | FUSE_SET_ATTR_UID | FUSE_SET_ATTR_GID) &&
+            ::fstat(fd(), &attributes) == 0) {
+            call_ = on_file(CallKind::kSetPermissions);
+            trace_with(attributes);
+        }
         if (has(FUSE_SET_ATTR_SIZE)) {
             if (const int error = resize(wanted->st_size)) return error;
         }
@@ -170,6 +200,7 @@ public:
         const int error = apply_rules(DiskOp::kSync).error;
         if (!await_power()) return EIO;
         if (error != 0) return error;
+        if (fs_.trace_) return trace(admit(on_file(CallKind::kSyncDirectory)));
         fs_.directories_.journal_committed(inode_.path);
         fs_.directories_.directory_synced(inode_.id);
         fs_.sync_times_.synced(inode_.id, kernel_clock().monotonic_ns());
@@ -180,6 +211,7 @@ public:
 
     // Backing files are always opened for reading too, because UndoLog saves the old content.
     int create(const char* name, mode_t mode, fuse_file_info* info) {
+        if (const int error = admit(creation(name, mode))) return error;
         FileDescriptor file(::openat(fd(), name, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, mode));
         if (!file.valid()) return errno;
         fuse_entry_param found{};
@@ -202,12 +234,16 @@ public:
     int fallocate(int mode, off_t offset, off_t size, fuse_file_info* info) {
         const int file = descriptor_of(info);
         if (const int error = apply_rules(DiskOp::kWrite).error) return error;
+        if (fs_.trace_) return traced_fallocate(file, mode, offset, size);
         if (const int error = save_range(file, offset, static_cast<size_t>(size))) return error;
+        if (may_be_sparse() && mode == 0) return extend_file(file, offset + size);
+        if (may_be_sparse() && mode == FALLOC_FL_KEEP_SIZE) return 0;
         return errno_of(::fallocate(file, mode, offset, size));
     }
     int read(size_t size, off_t offset, fuse_file_info* info) {
         const FaultEffect effect = apply_rules(DiskOp::kRead, size);
         if (effect.error != 0) return effect.error;
+        if (const int error = trace(admit(on_file(CallKind::kRead)))) return error;
         lock_.unlock();
         std::vector<char> buffer(size);
         const ssize_t got = ::pread(descriptor_of(info), buffer.data(), size, offset);
@@ -219,8 +255,12 @@ public:
     int write(const char* data, size_t size, off_t offset, fuse_file_info* info) {
         const int file = descriptor_of(info);
         if (const int error = apply_rules(DiskOp::kWrite, size).error) return error;
+        if (fs_.trace_) return traced_write({data, size}, offset, info);
         if (const int error = save_range(file, offset, size)) return error;
-        const ssize_t result = ::pwrite(file, data, size, offset);
+        const bool is_hole = size >= kUndoBlock && is_all_zeros({data, size}) && may_be_sparse() &&
+                             write_hole(file, offset, static_cast<off_t>(size)) == 0;
+        const ssize_t result =
+            is_hole ? static_cast<ssize_t>(size) : ::pwrite(file, data, size, offset);
         if (result < 0) return errno;
         const auto written = static_cast<size_t>(result);
         fs_.written_bytes_[parent_of(inode_.path)] += written;
@@ -235,6 +275,7 @@ public:
     // Serves fsync(), fdatasync(), msync() and the end of a write with O_DSYNC.
     int fsync(int only_data, fuse_file_info* info) {
         const int file = descriptor_of(info);
+        if (fs_.trace_) return traced_sync(only_data != 0);
         if (const int error = attempt_sync(file, only_data != 0)) return error;
         // Real file systems make a new size durable with any range, and programs rely on that.
         const auto ranges = fs_.undo_.has_only_unsynced_content(file)
@@ -293,7 +334,9 @@ private:
         if (::fchownat(fd(), name, caller.uid, group, AT_SYMLINK_NOFOLLOW) != 0) return errno;
         if (const int error = look_up(name, found)) return error;
         fs_.directories_.created(entry(name), found.attr);
-        fs_.sync_times_.created(inode_id(found.attr), kernel_clock().monotonic_ns());
+        trace_with(found.attr);
+        if (!fs_.trace_)
+            fs_.sync_times_.created(inode_id(found.attr), kernel_clock().monotonic_ns());
         return 0;
     }
     int reply_created(const char* name) {
@@ -302,6 +345,9 @@ private:
         return reply(fuse_reply_entry, &found);
     }
 
+    // Returns true if preallocation may leave holes, which keep the archives of a power cut small.
+    // A disk of a limited size is another file system than the root, and must really fill up.
+    bool may_be_sparse() const { return inode_.id.first == fs_.root_->id.first; }
     // Saves the durable content of a range that is about to change.
     int save_range(int file, off_t offset, size_t size) {
         return errno_of(
@@ -310,6 +356,10 @@ private:
     int resize(off_t size) {
         const FileDescriptor file(::open(inode_.proc_path().c_str(), O_RDWR | O_CLOEXEC));
         if (!file.valid()) return errno;
+        if (fs_.trace_) {
+            if (const int error = admit(on_file(CallKind::kTruncate, 0, size))) return error;
+            return trace(errno_of(::ftruncate(file.get(), size)));
+        }
         const Status saved =
             fs_.undo_.before_resize(file.get(), inode_.path, static_cast<std::uint64_t>(size));
         return saved ? errno_of(::ftruncate(file.get(), size)) : errno_of(saved);
@@ -355,6 +405,84 @@ private:
         return 0;
     }
 
+    // --- tracing ---
+
+    DiskCall on_file(CallKind kind, off_t offset = 0, off_t size = 0) const {
+        return {.kind = kind,
+                .path = inode_.path,
+                .file = inode_.id.second,
+                .offset = static_cast<std::uint64_t>(offset),
+                .size = static_cast<std::uint64_t>(size)};
+    }
+    DiskCall on_name(CallKind kind, const char* name) const {
+        return {.kind = kind, .path = entry(name).path(), .directory = inode_.id.second};
+    }
+    DiskCall creation(const char* name, mode_t mode, const char* target = "") const {
+        DiskCall call = on_name(CallKind::kCreate, name);
+        call.permissions.mode = mode;
+        call.data = target;
+        return call;
+    }
+    // Makes `call` the current call, and returns the error that the trace injects into it, or 0.
+    int admit(DiskCall call) {
+        call_ = std::move(call);
+        return fs_.trace_ ? fs_.trace_->admit(call_, fuse_req_ctx(request_)->pid) : 0;
+    }
+    // Appends the current call to the trace unless it failed.  Returns `error`.
+    int trace(int error = 0) {
+        if (error != 0 || !fs_.trace_) return error;
+        fs_.trace_->append(call_);
+        fs_.directories_.tree_synced("");  // No power cut will need the removed files.
+        return 0;
+    }
+    void trace_with(const struct stat& attributes) {
+        call_.file = attributes.st_ino;
+        call_.permissions = {attributes.st_mode, attributes.st_uid, attributes.st_gid};
+        trace();
+    }
+    int traced_fallocate(int file, int mode, off_t offset, off_t size) {
+        constexpr int kZeroing = FALLOC_FL_PUNCH_HOLE | FALLOC_FL_ZERO_RANGE;
+        if ((mode & ~(kZeroing | FALLOC_FL_KEEP_SIZE)) != 0) return EOPNOTSUPP;
+        off_t end = offset + size;
+        if ((mode & FALLOC_FL_KEEP_SIZE) != 0) end = std::min(end, ::lseek(file, 0, SEEK_END));
+        const bool zeroes = (mode & kZeroing) != 0 && end > offset;
+        if (const int error = admit(zeroes ? on_file(CallKind::kWrite, offset, end - offset)
+                                           : on_file(CallKind::kAllocate, 0, end)))
+            return error;
+        if (!zeroes) return trace(extend_file(file, end));
+        const int error = trace(write_hole(file, offset, static_cast<off_t>(call_.size)));
+        return call_.is_short ? ENOSPC : error;
+    }
+    // Zeros become a hole and are left out of the trace, so that preallocation takes no memory.
+    int traced_write(std::string_view data, off_t offset, fuse_file_info* info) {
+        const bool is_mapped = info->writepage != 0;
+        DiskCall call = on_file(is_mapped ? CallKind::kMappedWrite : CallKind::kWrite, offset,
+                                std::ssize(data));
+        if (!is_all_zeros(data)) call.data = data;
+        if (const int error = admit(std::move(call))) return error;
+        const int file = descriptor_of(info);
+        const auto size = static_cast<off_t>(call_.size);
+        int error = trace(call_.data.empty() ? write_hole(file, offset, size)
+                                             : errno_of(write_all_at(file, as_bytes(call_.data),
+                                                                     call_.offset, call_.path)));
+        if (error == 0 && !is_mapped && (info->flags & O_DSYNC) != 0)
+            error = trace(admit(on_file(CallKind::kSyncRange, offset, size)));
+        return error != 0 ? error : reply(fuse_reply_write, static_cast<size_t>(size));
+    }
+    int traced_sync(bool only_data) {
+        const auto ranges = ranges_being_synced(fuse_req_ctx(request_)->pid, inode_.id.second);
+        apply_rules(DiskOp::kSync);
+        if (!ranges)
+            return trace(admit(on_file(only_data ? CallKind::kFdatasync : CallKind::kFsync)));
+        for (const auto& [offset, size] : *ranges) {
+            DiskCall call =
+                on_file(CallKind::kSyncRange, static_cast<off_t>(offset), static_cast<off_t>(size));
+            if (const int error = trace(admit(std::move(call)))) return error;
+        }
+        return 0;
+    }
+
+    DiskCall call_;
     fuse_req_t request_;
     FaultFs& fs_;
     std::unique_lock<std::mutex> lock_;
