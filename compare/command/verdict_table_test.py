@@ -122,7 +122,8 @@ class Verdicts(unittest.TestCase):
         self.assertRegex(result[1], pattern)
 
     def test_each_log_gets_its_verdict(self) -> None:
-        explore: list[str | Path] = [HARNESS, "explore", "--faults", "kill", "--seed", "1"]
+        explore: list[str | Path] = [HARNESS, "explore", "--faults", "kill", "--seed", "1",
+                                     "--only", "schedules"]
         with ThreadPoolExecutor(PARALLEL_ROWS) as pool:
             # An exploration is many runs in a row, so these start first.
             explorations = {

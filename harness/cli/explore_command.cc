@@ -20,11 +20,17 @@ Examples:
   walrus-harness explore scenarios/resilience/cluster-transactions.toml --for 10m
   walrus-harness explore mine.toml --faults kill,power-loss --seed 7
   walrus-harness explore scenarios/drivers/kill.toml --driver-file my-system.toml
+  walrus-harness explore --driver-file my-store.toml --only crash-points --disk-model ext4
+  walrus-harness explore --replay found/finding-1
 
-The scenario supplies the system and the load. Its own faults and limits are ignored. The first
+The scenario supplies the system and the load. Its own faults and limits are ignored.
+
+A system of one node first gets a crash point search. The harness records a short run, builds the
+disk states that a kill, a power cut or an I/O error could leave at each file system call, and
+starts the system on each state. If that finds nothing, random fault schedules follow. The first
 run that fails is shrunk to the fewest faults that still fail, and saved as failure.toml.
 
-Exit codes: 0 every run passed, 11 a run proved nothing or a fault is unavailable on this host,
+Exit codes: 0 passed, 11 a check proved nothing or a fault is unavailable on this host,
 20 safety violation, 21 liveness violation, 22 setup failed.)";
 
 }  // namespace
@@ -32,9 +38,11 @@ Exit codes: 0 every run passed, 11 a run proved nothing or a fault is unavailabl
 ExploreCommand::ExploreCommand(CLI::App& app, std::string command_line, bool& quiet) {
     options_.command_line = std::move(command_line);
     CLI::App* explore = app.add_subcommand(
-        "explore", "Run a scenario under random faults, and shrink the first failure");
+        "explore", "Search for failures at every crash point and under random faults");
     explore->footer(kExploreExamples);
-    explore->add_option("scenario", scenario_, "Fault injection scenario (TOML)")->required();
+    explore->add_option(
+        "scenario", scenario_,
+        "Fault injection scenario (TOML). It is optional with --driver-file or --replay");
     explore->add_option("--for", duration_,
                         "Time after which no further run starts (default: 10m)");
     explore->add_option("--runs", limits_.max_runs, "Maximum number of runs (default: no limit)")
@@ -53,12 +61,43 @@ ExploreCommand::ExploreCommand(CLI::App& app, std::string command_line, bool& qu
                         "Driver file (TOML) whose system replaces those of the scenario");
     explore->add_option("--set", overrides_, "Override one scenario value, as key=value")
         ->allow_extra_args(false);
-    explore->add_option("--out", options_.bundle_directory,
-                        "Directory for failure.toml and the bundles of runs that did not pass "
-                        "(default: bundles/<date>-explore-<seed>)");
+    explore->add_option(
+        "--out", options_.bundle_directory,
+        "Directory for findings, failure.toml and the bundles of runs that did not pass "
+        "(default: bundles/<date>-explore-<seed>)");
     explore->add_option("--data", options_.data_directory,
                         "Data directory for the system under test (default: inside --out)");
     explore->add_flag("--quiet", quiet, "Do not print a line for each run");
+    add_crash_point_options(*explore);
+}
+
+void ExploreCommand::add_crash_point_options(CLI::App& explore) {
+    explore.add_option("--only", limits_.only, "Run only this stage (default: both)")
+        ->check(CLI::IsMember({"crash-points", "schedules"}));
+    explore
+        .add_option("--disk-model", disk_model_,
+                    "What a power cut can lose; posix includes all states of ext4 (default: the "
+                    "scenario's disk_model, or posix)")
+        ->check(CLI::IsMember({"ext4", "posix"}));
+    explore
+        .add_option("--records", limits_.records,
+                    "Number of appends in the run whose crash points are checked (default: 600)")
+        ->check(CLI::Range(4, 100'000));
+    explore
+        .add_option("--max-record-bytes", limits_.max_record_bytes,
+                    "Size of the largest generated record (default: 20000)")
+        ->transform(CLI::AsSizeValue(true))
+        ->check(CLI::Range(64, 16 << 20));
+    explore
+        .add_option("--states", limits_.max_states,
+                    "Maximum number of crash states to check (default: no limit)")
+        ->check(CLI::PositiveNumber);
+    explore
+        .add_option(
+            "--replay", limits_.replay,
+            "Start the system on the disk state in this directory of a finding, and check it")
+        ->check(CLI::ExistingDirectory)
+        ->excludes("--only");
 }
 
 Result<ProofTask> ExploreCommand::prepare(const Registry& registry) {
@@ -71,6 +110,12 @@ Result<ProofTask> ExploreCommand::prepare(const Registry& registry) {
     limits_.shrink_ns = *shrink_ns;
     limits_.seed = seed_.value_or(SystemRandom().below(1'000'000'000));
     options_.executable = std::filesystem::read_symlink("/proc/self/exe");
+    if (scenario_.empty() && !limits_.replay.empty()) scenario_ = limits_.replay + "/scenario.toml";
+    if (scenario_.empty() && !driver_file_.empty()) scenario_ = "scenarios/drivers/kill.toml";
+    if (scenario_.empty())
+        return Error{Errc::kInvalidArgument, "explore needs a scenario, --driver-file or --replay"};
+    if (!disk_model_.empty()) overrides_.push_back("disk_model=" + disk_model_);
+    if (options_.bundle_directory.empty()) options_.bundle_directory = limits_.replay;
     if (options_.bundle_directory.empty()) {
         const auto seconds = static_cast<std::time_t>(machine_clock().wall_ms() / 1000);
         options_.bundle_directory =
@@ -86,7 +131,15 @@ Result<ProofTask> ExploreCommand::prepare(const Registry& registry) {
     if (!driver_file_.empty())
         overrides_.insert(overrides_.begin(), replace_systems_with(driver_file_));
     auto task = load_resilience(path, overrides_);
-    if (task) WALRUS_RETURN_IF_ERROR(check_against(task->scenario, registry));
+    if (!task) return task;
+    // An embedded engine has crash points, although it cannot run the scenario's load and faults.
+    ResilienceScenario checked = task->scenario;
+    std::erase_if(checked.systems, [&](const SystemSpec& system) {
+        const auto driver = registry.find(system.driver);
+        return limits_.only != "schedules" && driver &&
+               (*driver)->describe().level == Level::kEngine;
+    });
+    WALRUS_RETURN_IF_ERROR(check_against(checked, registry));
     return task;
 }
 

@@ -1,4 +1,4 @@
-// The subcommand `explore`, which searches for failures under random faults.
+// The subcommand `explore`, which searches for failures at crash points and under random faults.
 #pragma once
 
 #include <string>
@@ -20,10 +20,12 @@ public:
     ExitCode run(const Registry& registry, Prover* prover, const Terminal& terminal);
 
 private:
+    void add_crash_point_options(CLI::App& explore);
     // Loads and checks the scenario, and completes the options.
     Result<ProofTask> prepare(const Registry& registry);
 
     std::string scenario_;
+    std::string disk_model_;
     std::string driver_file_;
     std::vector<Override> overrides_;
     std::string duration_ = "10m";

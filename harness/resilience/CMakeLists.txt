@@ -3,6 +3,7 @@ add_subdirectory(network)
 add_subdirectory(faultfs)
 add_subdirectory(fault)
 add_subdirectory(history)
+add_subdirectory(crash_points)
 
 walrus_room(harness_resilience COLD
   HEADERS subcommands/prover.h
@@ -20,11 +21,12 @@ walrus_room(harness_resilience COLD
           availability/availability_text.cc availability/cluster_measures.cc
           availability/cluster_monitor.cc availability/leader_timeline.cc
           outages/outage_picture.cc availability/service_gaps.cc clients/load_burst.cc
+          explore/crash_report.cc explore/crash_stage.cc
   DEPS         walrus::base walrus::harness_cli walrus::harness_driver walrus::harness_history
                walrus::harness_metrics walrus::harness_network walrus::harness_report
                walrus::harness_runner walrus::harness_scenario walrus::harness_workload
                nlohmann_json::nlohmann_json
-  PRIVATE_DEPS fmt::fmt walrus::harness_clock
+  PRIVATE_DEPS fmt::fmt walrus::harness_clock walrus::harness_crash_points
                walrus::harness_fault walrus::harness_faultfs walrus::harness_streams
   TESTS        group_member_test.cc judgement_test.cc matrix_test.cc prove_test.cc
                clients/writer_records_test.cc run_page_test.cc ageing_findings_test.cc

@@ -11,8 +11,12 @@
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/settings.h"
 #include "harness/metrics/paced_clock.h"
+#include "harness/resilience/crash_points/crash_job.h"
+#include "harness/resilience/explore/crash_report.h"
+#include "harness/resilience/explore/crash_stage.h"
 #include "harness/resilience/explore/fault_schedule.h"
 #include "harness/resilience/fault/fault.h"
+#include "harness/resilience/faultfs/private_mounts.h"
 #include "harness/resilience/proof_runner.h"
 #include "harness/resilience/run_headline.h"
 #include "harness/runner/child_process.h"
@@ -65,6 +69,11 @@ std::string_view why_inapplicable(FaultKind kind, const ResilienceScenario& scen
     if (kind == FaultKind::kCorrupt &&
         SettingsReader(system.settings).text("compression", "none") != "none")
         return "compressed records cannot be found on disk";
+    if (kind == FaultKind::kDiskFull && scenario.disks > 1) return "the nodes have several disks";
+    if (kind == FaultKind::kDiskFull && scenario.disk_bytes == 0 && nodes_of(system) > 1)
+        return "a cluster needs the scenario key disk, which sizes each node's disk in memory";
+    if (least_nodes_to_cut(kind) > 0 && system.settings.contains("library"))
+        return "a library has no network";
     const auto uses_names = [](const auto& setting) {
         return setting.second.find("{hostname}") != std::string::npos;
     };
@@ -103,7 +112,8 @@ Result<FaultChoice> kinds_to_draw(const ResilienceScenario& scenario, const Syst
                     fmt::format("{}, because {}", fault_name(kind), reason));
                 return true;
             }
-            const Status present = check_host_can_inject(kind);
+            const Status present =
+                kind == FaultKind::kDiskFull ? check_private_mounts() : check_host_can_inject(kind);
             if (present) return false;
             choice.unavailable.push_back(
                 fmt::format("{}: {}", fault_name(kind), present.error().message));
@@ -140,21 +150,20 @@ std::vector<std::string_view> fault_names(const std::vector<FaultKind>& kinds) {
 
 class Explorer {
 public:
-    Explorer(const ResilienceScenario& scenario, FaultChoice choice, std::string base_text,
-             const ExploreOptions& limits, const Registry& registry, const RunOptions& options,
-             const Terminal& terminal)
+    Explorer(const ResilienceScenario& scenario, FaultChoice choice,
+             std::vector<std::string> base_texts, const ExploreOptions& limits,
+             const Registry& registry, const RunOptions& options, const Terminal& terminal)
         : scenario_(scenario),
           unavailable_(std::move(choice.unavailable)),
           untried_(std::move(choice.kinds)),
-          base_text_(std::move(base_text)),
+          base_texts_(std::move(base_texts)),
           limits_(limits),
           registry_(registry),
           options_(options),
           terminal_(terminal) {}
 
     // Fails if a run could not be set up.
-    Status search(ScheduleDrawer& drawer) {
-        const std::uint64_t end_ns = clock_.monotonic_ns() + limits_.duration_ns;
+    Status search(ScheduleDrawer& drawer, std::uint64_t end_ns) {
         while (!failure_ && runs_ < limits_.max_runs && noted_signal() == 0 &&
                (runs_ == 0 || clock_.monotonic_ns() < end_ns)) {
             auto trial = run(drawer.next(), (limits_.seed + runs_) & INT64_MAX,
@@ -193,8 +202,9 @@ public:
         return saved;
     }
 
-    void print_result() const {
-        if (terminal_.output == Output::kJson) return fmt::print("{}\n", result_json().dump(1));
+    // Adds the result to `document` if the output is JSON, and otherwise prints it.
+    void report(nlohmann::json& document) const {
+        if (terminal_.output == Output::kJson) return document.update(result_json());
         fmt::print("{} of {} runs passed, with --seed {}.\n", passed_, runs_, limits_.seed);
         const std::uint64_t unproven = runs_ - passed_ - (failure_ ? 1 : 0);
         if (unproven > 0) {
@@ -239,11 +249,14 @@ private:
         };
         const bool adds_network = scenario_.network == NetworkKind::kNone &&
                                   has([](FaultKind kind) { return least_nodes_to_cut(kind) > 0; });
-        return fmt::format("seed = {}\n{}{}{}", seed,
+        const bool adds_disk = scenario_.disk_bytes == 0 &&
+                               has([](FaultKind kind) { return kind == FaultKind::kDiskFull; });
+        return fmt::format("seed = {}\n{}{}{}{}", seed, adds_disk ? "disk = \"2GiB\"\n" : "",
                            !adds_network      ? ""
                            : has(needs_proxy) ? "network = \"proxy\"\n"
                                               : "network = \"auto\"\n",
-                           base_text_, schedule_toml(schedule));
+                           base_texts_[(seed - limits_.seed) % base_texts_.size()],
+                           schedule_toml(schedule));
     }
 
     // Runs one schedule.  Fails if the run could not be set up.
@@ -294,9 +307,7 @@ private:
     }
 
     nlohmann::json result_json() const {
-        nlohmann::json document = {{"schema", "walrus.explore/v1"},
-                                   {"seed", limits_.seed},
-                                   {"runs", runs_},
+        nlohmann::json document = {{"runs", runs_},
                                    {"passed", passed_},
                                    {"unavailable_faults", unavailable_},
                                    {"untried_faults", fault_names(untried_)},
@@ -318,8 +329,8 @@ private:
 
     const ResilienceScenario& scenario_;
     const std::vector<std::string> unavailable_;
-    std::vector<FaultKind> untried_;  // The kinds that no schedule has had yet.
-    const std::string base_text_;
+    std::vector<FaultKind> untried_;             // The kinds that no schedule has had yet.
+    const std::vector<std::string> base_texts_;  // The runs use them in turn.
     const ExploreOptions& limits_;
     const Registry& registry_;
     const RunOptions& options_;
@@ -351,42 +362,142 @@ Result<SystemSpec> system_to_explore(const ResilienceScenario& scenario, const s
                              fmt::join(names, ", "))};
 }
 
+ExitCode fail_to_explore(const Error& error, ExitCode code) {
+    if (noted_signal() != 0) return exit_code_of_signal();
+    complain(error);
+    return code;
+}
+
+// Returns the scenario without faults, and a variant with mixed record sizes if its size is fixed.
+Result<std::vector<std::string>> base_scenarios(ProofTask task, const SystemSpec& system,
+                                                std::uint64_t max_record_bytes) {
+    constexpr std::uint64_t kMaxMixedBytesPerS = 2'000'000;
+    const auto plain = scenario_without_faults(task, system);
+    if (!plain) return plain.error();
+    const ResilienceLoad& load = task.scenario.load;
+    const std::uint64_t max_bytes =
+        std::min(max_record_bytes, 2 * kMaxMixedBytesPerS / load.rate_per_s);
+    // Larger records could fill a disk of a given size.
+    if (load.payload_bytes_max > 0 || !load.stream.payload_file.empty() ||
+        max_bytes <= load.payload_bytes || task.scenario.disk_bytes > 0)
+        return std::vector{*plain};
+    task.overrides.push_back(fmt::format("load.payload_bytes_max={}", max_bytes));
+    return std::vector{*plain, scenario_without_faults(task, system).value_or(*plain)};
+}
+
+// Checks the crash points.  The result goes into `document`, or is printed if the output is text.
+ExitCode explore_crash_points(const CrashStage& stage, bool has_schedules,
+                              nlohmann::json& document) {
+    if (const std::string reason = stage.why_inapplicable(); !reason.empty()) {
+        if (!has_schedules)
+            return fail_to_explore(
+                {Errc::kInvalidArgument, "cannot check crash points, because " + reason},
+                ExitCode::kUsage);
+        if (!stage.terminal.is_quiet)
+            fmt::print(stderr, "Not checking crash points, because {}.\n", reason);
+        return ExitCode::kOk;
+    }
+    Status present = FaultDisk::check_present();
+    if (present) present = check_private_mounts();
+    if (!present) {
+        complain({Errc::kUnsupported, "cannot check crash points: " + present.error().message});
+        if (!has_schedules) return ExitCode::kSetupFailed;
+        return stage.limits.faults.empty() ? ExitCode::kInconclusive : ExitCode::kOk;
+    }
+    const auto result = stage.run(has_schedules);
+    if (!result) return fail_to_explore(result.error(), ExitCode::kSetupFailed);
+    const std::string& name = stage.system.name;
+    const ExitCode code = crash_exit_code(*result);
+    document["crash_points"] = *result;
+    const bool is_text = stage.terminal.output != Output::kJson;
+    if (!stage.limits.replay.empty()) {
+        if (is_text) fmt::print("{}", crash_replay_text(name, *result));
+        return code;
+    }
+    if (is_text)
+        fmt::print("{}report: {}/crash-points.html\n", crash_report_text(name, *result),
+                   stage.options.bundle_directory);
+    std::fflush(stdout);
+    const auto first = std::ranges::find(result->findings, false, &CrashFinding::is_warning);
+    if (first == result->findings.end()) {
+        if (noted_signal() != 0) return exit_code_of_signal();
+        // As with the kinds of fault, the kinds of state that the time did not allow are only
+        // named.
+        return has_schedules && result->problems.empty() ? ExitCode::kOk : code;
+    }
+    document["failure"] = {
+        {"outcome", outcome_text(code == ExitCode::kSafetyViolation ? ProofOutcome::kSafety
+                                                                    : ProofOutcome::kLiveness)},
+        {"summary", finding_title(name, *first)},
+        {"original_faults", 1},
+        {"faults", {"crash-point"}},
+        {"replays", 1},
+        {"reproduced", 1},
+        {"scenario", first->directory + "/scenario.toml"},
+        {"bundle", first->directory}};
+    return code;
+}
+
+void announce_schedules(const FaultChoice& choice, const SystemSpec& system,
+                        const ExploreOptions& limits, const Terminal& terminal) {
+    if (!terminal.is_quiet) {
+        fmt::print(stderr, "Exploring {} with --seed {} and the faults {}.\n", system.name,
+                   limits.seed, fmt::join(fault_names(choice.kinds), ", "));
+        if (limits.faults.empty() && system.driver == "command") {
+            fmt::print(stderr, "Clock faults do not reach every program, so they need --faults.\n");
+        }
+    }
+    for (const std::string& fault : choice.inapplicable)
+        fmt::print(stderr, "Not drawing {}.\n", fault);
+    for (const std::string& fault : choice.unavailable) {
+        fmt::print(stderr, "walrus-harness: cannot inject {}\n", fault);
+    }
+}
+
 }  // namespace
 
 ExitCode explore_faults(const ProofTask& task, const ExploreOptions& limits,
                         const Registry& registry, const RunOptions& options,
                         const Terminal& terminal) {
-    const auto fail = [](const Error& error, ExitCode code) {
-        complain(error);
-        return code;
-    };
+    const std::uint64_t end_ns = machine_clock().monotonic_ns() + limits.duration_ns;
     const auto system = system_to_explore(task.scenario, limits.system);
-    if (!system) return fail(system.error(), ExitCode::kUsage);
+    if (!system) return fail_to_explore(system.error(), ExitCode::kUsage);
     auto choice = kinds_to_draw(task.scenario, *system, limits.faults);
-    if (!choice) return fail(choice.error(), ExitCode::kUsage);
-    auto base_text = scenario_without_faults(task, *system);
-    if (!base_text) return fail(base_text.error(), ExitCode::kUsage);
-    if (!terminal.is_quiet) {
-        fmt::print(stderr, "Exploring {} with --seed {} and the faults {}.\n", system->name,
-                   limits.seed, fmt::join(fault_names(choice->kinds), ", "));
-        if (limits.faults.empty() && system->driver == "command") {
-            fmt::print(stderr, "Clock faults do not reach every program, so they need --faults.\n");
-        }
+    if (!choice) return fail_to_explore(choice.error(), ExitCode::kUsage);
+    const auto texts = base_scenarios(task, *system, limits.max_record_bytes);
+    if (!texts) return fail_to_explore(texts.error(), ExitCode::kUsage);
+    const auto driver = registry.find(system->driver);
+    if (!driver) return fail_to_explore(driver.error(), ExitCode::kSetupFailed);
+    const bool has_schedules = limits.only != "crash-points" && limits.replay.empty() &&
+                               (*driver)->describe().level == Level::kServer;
+    nlohmann::json document = {{"schema", "walrus.explore/v1"},
+                               {"seed", limits.seed},
+                               {"runs", 0},
+                               {"passed", 0},
+                               {"unavailable_faults", nlohmann::json::array()},
+                               {"untried_faults", fault_names(choice->kinds)},
+                               {"failure", nullptr},
+                               {"crash_points", nullptr}};
+    ExitCode code = ExitCode::kOk;
+    if (limits.only != "schedules")
+        code = explore_crash_points(
+            {task.scenario, *system, texts->front(), limits, options, terminal}, has_schedules,
+            document);
+    if (code == ExitCode::kUsage || code == ExitCode::kSetupFailed) return code;
+    if (has_schedules && (code == ExitCode::kOk || code == ExitCode::kInconclusive)) {
+        announce_schedules(*choice, *system, limits, terminal);
+        ScheduleDrawer drawer(choice->kinds, nodes_of(*system), limits.seed,
+                              load_shape(task.scenario, *system));
+        Explorer explorer(task.scenario, std::move(*choice), *texts, limits, registry, options,
+                          terminal);
+        Status done = explorer.search(drawer, end_ns);
+        if (done) done = explorer.shrink();
+        if (!done) return fail_to_explore(done.error(), ExitCode::kSetupFailed);
+        explorer.report(document);
+        if (explorer.exit_code() != ExitCode::kOk) code = explorer.exit_code();
     }
-    for (const std::string& fault : choice->inapplicable)
-        fmt::print(stderr, "Not drawing {}.\n", fault);
-    for (const std::string& fault : choice->unavailable) {
-        fmt::print(stderr, "walrus-harness: cannot inject {}\n", fault);
-    }
-    ScheduleDrawer drawer(choice->kinds, nodes_of(*system), limits.seed,
-                          load_shape(task.scenario, *system));
-    Explorer explorer(task.scenario, std::move(*choice), std::move(*base_text), limits, registry,
-                      options, terminal);
-    Status done = explorer.search(drawer);
-    if (done) done = explorer.shrink();
-    if (!done) return fail(done.error(), ExitCode::kSetupFailed);
-    explorer.print_result();
-    return explorer.exit_code();
+    if (terminal.output == Output::kJson) fmt::print("{}\n", document.dump(1));
+    return code;
 }
 
 }  // namespace walrus::harness

@@ -1,4 +1,5 @@
-// Runs a scenario's load under random faults until a run fails, and then shrinks that run.
+// Checks a system's crash points.  Then runs a scenario's load under random faults until a run
+// fails, and shrinks that run.
 #pragma once
 
 #include "harness/cli/prover.h"

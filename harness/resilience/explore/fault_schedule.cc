@@ -26,7 +26,7 @@ std::vector<FaultKind> survivable_faults(Durability durability, std::uint32_t no
     std::vector<FaultKind> kinds = {kPause, kCutClients, kIsolate,   kCutPeers,  kHalves,
                                     kRing,  kOneWay,     kClockJump, kClosePort, kLoadBurst};
     if (durability >= Durability::kProcess)
-        kinds.insert(kinds.end(), {kKill, kTerm, kRestartStorm, kSlowDns});
+        kinds.insert(kinds.end(), {kKill, kTerm, kRestartStorm, kSlowDns, kDiskFull});
     if (durability >= Durability::kDisk)
         kinds.insert(kinds.end(), {kPowerLoss, kEioOnSync, kSlowDisk, kHungDisk, kThrottleDisk});
     if (durability == Durability::kQuorumDisk && nodes >= 3)

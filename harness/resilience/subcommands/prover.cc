@@ -11,6 +11,7 @@
 
 #include "harness/driver/file_descriptor.h"
 #include "harness/resilience/conditions/emulated_testbed.h"
+#include "harness/resilience/crash_points/crash_job.h"
 #include "harness/resilience/explore/explorer.h"
 #include "harness/resilience/fault/fault.h"
 #include "harness/resilience/fault/object_store_server.h"
@@ -216,6 +217,7 @@ public:
     }
 
     Status do_job(const Registry& registry, const Job& job, std::shared_ptr<void>& held) override {
+        if (!job.proof.crash_points.empty()) return do_crash_job(registry, job);
         return do_prove_job(registry, job, held);
     }
     bool is_bundle(const std::string& path) override { return is_proof_bundle(path); }

@@ -1,0 +1,294 @@
+#include "harness/resilience/crash_points/crash_search.h"
+
+#include <fmt/format.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+
+#include "harness/metrics/paced_clock.h"
+#include "walrus/base/printable.h"
+
+namespace walrus::harness {
+namespace {
+
+constexpr std::uint64_t kShortRecording = 16;
+constexpr std::uint64_t kRecordsAfterRecovery = 2;
+constexpr std::uint64_t kMaxAddedRecoveries = 8;
+constexpr std::uint64_t kRoundsWithFindings = 8;
+
+RecordingPlan recovery_plan(const CrashState& state, std::uint64_t records) {
+    const ModelDisk disk = state.disk();
+    RecordingPlan plan{.disks = {disk.after(state.crash)},
+                       .acknowledged = state.acknowledged(),
+                       .first_record = state.recording->next_record,
+                       .records = records,
+                       .creates_topic = state.recording->is_initializing_at(state.point),
+                       .history = events_of(state, disk)};
+    plan.history.emplace_back("The system starts again.");
+    return plan;
+}
+
+}  // namespace
+
+Result<CrashSearch::Recorded> CrashSearch::record_first_start(std::uint64_t records) {
+    const DiskImage empty = {
+        {std::string(kCrashDataDirectory),
+         {.id = kRootFileId + 1, .permissions = {S_IFDIR | 0755, ::geteuid(), ::getegid()}}}};
+    RecordingPlan plan{.disks = {{DiskModel::kExt4, empty}},
+                       .records = records,
+                       .creates_topic = true,
+                       .reads = false,
+                       .stops_cleanly = true,
+                       .is_precise = true,
+                       .is_patient = true};
+    if (limits_.model == DiskModel::kPosix && limits_.faults.power_cuts)
+        plan.disks.emplace_back(DiskModel::kPosix, empty);
+    auto first = recorder_.record(std::move(plan));
+    if (!first || !(*first)->symptom) return first;
+    const Symptom& symptom = *(*first)->symptom;
+    return Error{Errc::kIo,
+                 fmt::format("without any fault, the system {}: {}{}", symptom.text,
+                             printable(symptom.error),
+                             symptom.name == "cannot-append"
+                                 ? "; if it limits the size of a record, pass --max-record-bytes"
+                                 : "")};
+}
+
+Status CrashSearch::record_run() {
+    const std::uint64_t few = std::min(kShortRecording, limits_.records / 4);
+    auto last = record_first_start(few);
+    if (!last) return std::move(last).error();
+    queue_.emplace(limits_.faults, recorder_.traits().can_recreate_topic, limits_.seed);
+    const bool has_written = std::ranges::any_of((*last)->calls, &DiskCall::is_write);
+    const std::vector<std::uint64_t> lengths = {few, limits_.records - 3 * few, few};
+    for (std::size_t i = 0;; ++i) {
+        const Recorded previous = *last;
+        queue_->add(previous);
+        result_.calls += previous->calls.size();
+        if (i == lengths.size()) break;
+        const CrashState end{previous, previous->calls.size()};
+        RecordingPlan plan{
+            .acknowledged = end.acknowledged(),
+            .first_record = previous->next_record,
+            .records = lengths[i],
+            .reads = !recorder_.traits().has_destructive_reads,
+            .stops_cleanly = i > 0,
+            .is_precise = true,
+            .is_patient = true,
+            .history = {previous->plan.stops_cleanly
+                            ? "The system shuts down cleanly and starts again."
+                            : "The system is killed between two appends and starts again."}};
+        for (std::size_t model = 0; model < previous->plan.disks.size(); ++model)
+            plan.disks.push_back(previous->disk_at(model, end.point));
+        last = recorder_.record(std::move(plan));
+        if (!last) return std::move(last).error();
+        if (!(*last)->symptom) continue;
+        result_.problems.insert(
+            fmt::format("The recorded run ended early, because the system {} after a restart.",
+                        (*last)->symptom->text));
+        if (has_failed(**last)) WALRUS_RETURN_IF_ERROR(report(end, **last));
+        // A longer first run still reaches the code that runs only after many records.
+        if (i > 1) return {};
+        last = record_first_start(limits_.records);
+        if (!last) return {};
+        queue_->add(*last);
+        result_.calls += (*last)->calls.size();
+        return {};
+    }
+    if (has_written) return {};
+    return Error{Errc::kInvalidArgument,
+                 "the system keeps its records, but wrote nothing to its data directory; its "
+                 "command must store all files in {data}"};
+}
+
+Result<CrashSearchResult> CrashSearch::run() {
+    PacedClock& clock = machine_clock();
+    const std::uint64_t begin_ns = clock.monotonic_ns();
+    WALRUS_RETURN_IF_ERROR(record_run());
+    const std::uint64_t recorded_ns = clock.monotonic_ns();
+    publish_progress();
+    while (should_continue(clock.monotonic_ns() - begin_ns)) {
+        const auto queued = queue_->next();
+        if (!queued) break;
+        const Status checked = queued->fault ? check_fault(*queued) : check(queued->state);
+        if (!checked) {
+            result_.problems.insert(
+                fmt::format("The search ended early: {}.", printable(checked.error().message)));
+            break;
+        }
+        result_.checking_ns = clock.monotonic_ns() - recorded_ns;
+        publish_progress();
+    }
+    return result_;
+}
+
+Result<CrashSearchResult> CrashSearch::replay(RecordingPlan plan) {
+    // A driver needs one ordinary start before it can restart its node.
+    if (const auto first = record_first_start(0); !first) return first.error();
+    plan.is_patient = true;
+    plan.records = kRecordsAfterRecovery;
+    const auto recorded = recorder_.record(std::move(plan));
+    if (!recorded) return recorded.error();
+    if (const auto& symptom = (*recorded)->symptom) {
+        result_.findings.push_back({.symptom = symptom->name,
+                                    .summary = symptom->text,
+                                    .error = printable(symptom->error),
+                                    .log = log_excerpt((*recorded)->log)});
+    }
+    result_.states = result_.kinds = {1, 1};
+    return result_;
+}
+
+bool CrashSearch::should_continue(std::uint64_t elapsed_ns) const {
+    if (result_.states.checked >= limits_.max_states || elapsed_ns >= limits_.duration_ns)
+        return false;
+    if (!std::ranges::all_of(result_.findings, &CrashFinding::is_warning))
+        return queue_->rounds() < kRoundsWithFindings;
+    return elapsed_ns < limits_.preferred_ns || queue_->rounds() == 0;
+}
+
+void CrashSearch::publish_progress() {
+    result_.states = queue_->states();
+    result_.states.checked -= result_.unreached_faults;
+    result_.kinds = queue_->kinds();
+    result_.states_by_fault = queue_->states_by_fault();
+    listener_.on_progress(result_);
+}
+
+bool CrashSearch::has_failed(const Recording& recording) const {
+    return recording.symptom && !(limits_.may_refuse && recording.symptom->name == "cannot-start");
+}
+
+Result<CrashSearch::Recorded> CrashSearch::recover(const CrashState& state, std::uint64_t records) {
+    auto recorded = recorder_.record(recovery_plan(state, records));
+    if (!recorded || !has_failed(**recorded)) return recorded;
+    CrashState simplest = state;
+    Recorded failed = *recorded;
+    WALRUS_RETURN_IF_ERROR(simplify(simplest, failed));
+    WALRUS_RETURN_IF_ERROR(report(simplest, *failed));
+    return recorded;
+}
+
+Status CrashSearch::check(const CrashState& state) {
+    const auto first = recover(state, kRecordsAfterRecovery);
+    if (!first) return first.error();
+    if ((*first)->symptom) return {};
+    const Crash strongest{limits_.faults.power_cuts ? Crash::Kind::kLoseAll : Crash::Kind::kKill};
+    const auto second = recover({*first, (*first)->calls.size(), 0, strongest}, 0);
+    if (!second) return second.error();
+    // The repair of a torn file runs only on such a state, and has crash points of its own.
+    if (added_recoveries_ < kMaxAddedRecoveries && !(*first)->plan.acknowledged.empty() &&
+        queue_->has_new_recovery_calls(**first)) {
+        ++added_recoveries_;
+        queue_->add(*first);
+        result_.calls += (*first)->calls.size();
+    }
+    return {};
+}
+
+Status CrashSearch::check_fault(const QueuedState& queued) {
+    const Recording& original = *queued.state.recording;
+    RecordingPlan plan = original.plan;
+    plan.fault = queued.fault;
+    plan.is_precise = plan.is_patient = false;
+    // Reading matters only if it made calls, since the fault counts those.
+    plan.reads =
+        plan.reads && original.activity_at(original.steps[1].point + 1) == SystemActivity::kReading;
+    const auto recorded = recorder_.record(std::move(plan));
+    if (!recorded) return recorded.error();
+    const Recorded& faulty = *recorded;
+    if (!faulty->fault_point) {
+        ++result_.unreached_faults;
+        return {};
+    }
+    const CrashState killed{faulty, faulty->calls.size()};
+    WALRUS_RETURN_IF_ERROR(check(killed));
+    if (!limits_.faults.power_cuts) return {};
+    // A later append can rewrite the pages of a failed sync, so the power also fails before that.
+    std::set<std::uint64_t> digests = {image_digest(killed.disk().image({}))};
+    for (std::size_t model = 0; model < faulty->plan.disks.size(); ++model) {
+        for (const std::size_t point : {killed.point, *faulty->fault_point}) {
+            const CrashState cut{faulty, point, model, {Crash::Kind::kLoseAll}};
+            if (!digests.insert(image_digest(cut.disk().image(cut.crash))).second) continue;
+            if (const auto checked = recover(cut, 1); !checked) return checked.error();
+        }
+    }
+    return {};
+}
+
+Status CrashSearch::simplify(CrashState& state, Recorded& failed) {
+    const Recording& recording = *state.recording;
+    std::vector<CrashState> candidates;
+    if (const auto call = recording.failed_call())
+        candidates.push_back({state.recording, *call, state.model});
+    if (state.crash.kind != Crash::Kind::kKill) {
+        candidates.push_back({state.recording, state.point, state.model});
+        for (const Crash& crash : state.disk().single_losses()) {
+            if (crash.kind == state.crash.kind && crash.file == state.crash.file &&
+                crash.value == state.crash.value)
+                break;
+            // A simpler crash must not lose something that the original crash has kept.
+            if (crash.kind == Crash::Kind::kKeepAll || state.crash.includes(crash))
+                candidates.push_back({state.recording, state.point, state.model, crash});
+        }
+    }
+    std::map<std::uint64_t, Recorded> results;
+    const auto digest_of = [](const CrashState& each, const ModelDisk& disk) {
+        return combine_hashes(image_digest(disk.image(each.crash)), each.acknowledged().size());
+    };
+    results[digest_of(state, state.disk())] = failed;
+    for (const CrashState& candidate : candidates) {
+        const ModelDisk disk = candidate.disk();
+        if (candidate.crash.kind == Crash::Kind::kKill &&
+            recording.may_have_dirty_mapping(candidate.point, disk))
+            continue;
+        Recorded& outcome = results[digest_of(candidate, disk)];
+        if (outcome == nullptr) {
+            auto recorded = recorder_.record(recovery_plan(candidate, failed->plan.records));
+            if (!recorded) return std::move(recorded).error();
+            outcome = std::move(*recorded);
+        }
+        // A torn write that does other harm than its complete loss is a cause of its own.
+        if (!has_failed(*outcome) ||
+            (state.crash.tears() && outcome->symptom->name != failed->symptom->name))
+            continue;
+        state = candidate;
+        failed = outcome;
+        break;
+    }
+    return {};
+}
+
+Status CrashSearch::report(const CrashState& state, const Recording& failed) {
+    CrashFinding finding = describe_finding(state, failed);
+    std::vector<CrashFinding>& findings = result_.findings;
+    const auto known = std::ranges::find_if(findings, [&](const CrashFinding& each) {
+        return each.is_warning == finding.is_warning &&
+               (each.is_warning || each.cause == finding.cause);
+    });
+    if (known != findings.end()) {
+        finding.states = ++known->states;
+        if (known->symptom != finding.symptom &&
+            std::ranges::count(known->other_symptoms, finding.symptom) == 0)
+            known->other_symptoms.push_back(finding.symptom);
+        if (known->disk_models.size() >= finding.disk_models.size()) return {};
+    }
+    RecordingPlan plan = recovery_plan(state, failed.plan.records);
+    plan.is_patient = true;
+    const auto again = recorder_.record(std::move(plan));
+    if (!again) return again.error();
+    if (!has_failed(**again)) {
+        if (failed.symptom->is_timeout || (*again)->was_late) return {};
+        result_.problems.insert(
+            fmt::format("The system failed once ({}) when {}, but not on a second attempt. {}",
+                        finding.symptom, finding.cause, finding.error));
+        return {};
+    }
+    const auto index = static_cast<std::size_t>(known - findings.begin());
+    findings.resize(std::max(findings.size(), index + 1));
+    findings[index] = std::move(finding);
+    return listener_.on_finding(index, findings[index], state, failed);
+}
+
+}  // namespace walrus::harness
