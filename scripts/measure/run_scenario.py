@@ -272,7 +272,8 @@ def wrap_servers(options: dict[str, Any], harness: Path, stack: ExitStack) -> No
         parent = stack.enter_context(tempfile.TemporaryDirectory(dir=options["bucket-dir"]))
         data = shlex.quote(os.path.abspath(f"{parent}/data"))
         # The harness runs one server at a time, as "minio server --address ADDRESS DIRECTORY".
-        move = f'if [ "$1" = server ]; then rm -rf {data}; mv "$4" {data}; ln -s {data} "$4"; fi\n'
+        move = (f'if [ "$1" = server ]; then rm -rf {data}; mv "$4" {data}; ln -s {data} "$4"\n'
+                f'set -- "$1" "$2" "$3" {data}; fi\n')
     command = shlex.join(["chrt", "--idle", "0"] * options["idle-bucket"] + [minio])
     write_wrapper(directory / "minio", f'{move}exec {command} "$@"')
     os.environ["PATH"] = f"{directory}:{os.environ['PATH']}"
