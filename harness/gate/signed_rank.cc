@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <cmath>
 #include <limits>
-
-#include "harness/stats/stats.h"
+#include <map>
+#include <utility>
 
 namespace walrus::harness {
 
@@ -19,7 +19,8 @@ SignedRank::SignedRank(const std::vector<double>& differences) : differences_(di
 }
 
 double SignedRank::middle() const {
-    return median(means_);
+    if (means_.empty()) return 0;
+    return (means_[(means_.size() - 1) / 2] + means_[means_.size() / 2]) / 2;
 }
 
 double SignedRank::lower(double level) const {
@@ -33,6 +34,11 @@ double SignedRank::upper(double level) const {
 }
 
 std::size_t means_outside(std::size_t differences, double level) {
+    // A calibration asks the same few questions for each of thousands of simulated gates.
+    thread_local std::map<std::pair<std::size_t, double>, std::size_t> computed;
+    const auto [entry, is_new] = computed.try_emplace({differences, level}, 0);
+    std::size_t& outside = entry->second;
+    if (!is_new) return outside;
     // shares[w]: of all ways to give the ranks 1..n a sign, those whose positive ranks sum to w.
     std::vector<double> shares(differences * (differences + 1) / 2 + 1, 0);
     shares[0] = std::pow(0.5, static_cast<double>(differences));
@@ -40,7 +46,6 @@ std::size_t means_outside(std::size_t differences, double level) {
         for (std::size_t sum = shares.size(); sum-- > rank;) shares[sum] += shares[sum - rank];
     }
     double below = 0;
-    std::size_t outside = 0;
     while (outside < shares.size() && below + shares[outside] <= level) below += shares[outside++];
     return outside;
 }
