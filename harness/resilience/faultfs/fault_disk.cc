@@ -62,7 +62,8 @@ Status FaultDisk::check_present() {
     if (::access("/dev/fuse", R_OK | W_OK) == 0) return {};
     return Error{Errc::kUnsupported,
                  "disk faults: " + os_error("open", "/dev/fuse", errno).message +
-                     " (modprobe fuse; in a container: --device /dev/fuse --privileged)"};
+                     " (modprobe fuse, and run as root or give this user access to the device; in "
+                     "a container: --device /dev/fuse --privileged)"};
 }
 
 Result<std::unique_ptr<FaultDisk>> FaultDisk::mount(const std::string& directory) {
