@@ -30,8 +30,8 @@ std::int64_t growth_of_backlog(const StepObservation& step) {
            std::max(in_flight, std::ranges::min(backlog.first(quarter)));
 }
 
-// Returns the growth that jitter explains.  That is a tenth of the latency bound, or as much as the
-// backlog also fell.  Both are capped, so that a generous bound does not hide an overload.
+// Returns the growth that jitter explains.  It rises with the latency bound, and with the amount by
+// which the backlog also fell.  It is capped, so that a generous bound does not hide an overload.
 std::int64_t tolerated_growth(const StepObservation& step, std::uint64_t p99_bound_ns) {
     std::int64_t peak = 0;
     std::int64_t largest_fall = 0;
@@ -40,8 +40,9 @@ std::int64_t tolerated_growth(const StepObservation& step, std::uint64_t p99_bou
         largest_fall = std::max(largest_fall, peak - backlog);
     }
     const auto due = static_cast<std::int64_t>(step.due_per_interval * step.backlog.size());
-    return std::max(std::clamp(records_due_in(p99_bound_ns / 10, step), due / 100, due / 30),
-                    std::min(largest_fall, due / 10));
+    const std::int64_t for_bound =
+        std::clamp(records_due_in(p99_bound_ns / 10, step), due / 100, due / 30);
+    return std::min(std::max(for_bound + largest_fall / 2, largest_fall), due / 10);
 }
 
 }  // namespace
