@@ -357,7 +357,7 @@ TEST(KafkaDriver, WalrusdIsToldHowToBecomeAMemberUntilItIsOne) {
     EXPECT_FALSE(has("--bootstrap"));
     EXPECT_TRUE(has("--join") && has("h:1"));
     std::filesystem::create_directories(directory.path() + "/node_2/cluster/raft");
-    EXPECT_FALSE(has("--join"));
+    EXPECT_TRUE(has("--join")) << "a join that timed out leaves files, and must be repeated";
     spec.members.clear();  // Alone.
     EXPECT_FALSE(has("--bootstrap") || has("--join"));
 }

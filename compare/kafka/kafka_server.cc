@@ -69,12 +69,10 @@ Result<std::vector<std::string>> kafka_command(const ServerKind& kind, const Ser
          "-Dlog4j2.configurationFile=log4j2.properties", "kafka.Kafka", "server.properties"});
 }
 
-// How a node that is not a member yet becomes one; a member goes on without being told.
+// Returns the flags with which a broker enters its cluster.  A member ignores them.  They are
+// always passed, because the files of an interrupted join look like those of a member.
 std::vector<std::string> entry_flags(const ServerSpec& spec) {
     if (spec.members.empty()) return {};
-    std::error_code error;
-    const std::string member = fmt::format("{}/node_{}/cluster", spec.data, spec.id);
-    if (fs::exists(member, error) && !fs::is_empty(member, error)) return {};
     if (spec.join.empty()) return {"--bootstrap"};
     return {"--join", spec.join};
 }
