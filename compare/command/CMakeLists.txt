@@ -34,6 +34,8 @@ if(WALRUS_BUILD_TESTS AND WALRUS_HARNESS_PROOFS)
   walrus_harness_script_test(compare.command.VerdictTable verdict_table_test.py)
   walrus_harness_script_test(compare.command.GrayFailures gray_failures_test.py)
   if(TARGET walrusd)
+    walrus_harness_script_test(compare.command.BrokerVerdicts broker_verdicts_test.py
+                               $<TARGET_FILE:walrusd>)
     walrus_harness_script_test(compare.command.KafkaClient kafka_client_test.py
                                $<TARGET_FILE:walrusd>)
   endif()

@@ -146,6 +146,10 @@ class Queues(Case):
     def test_the_consumer_leaves_a_backlog_that_a_fault_can_lose(self):
         self.run_scenario(KILL, "forgets", 20, r"lost-write: ([5-9]\d|\d{3})")
 
+    def test_the_final_crash_comes_before_the_backlog_is_drained(self):
+        self.run_scenario(KILL.replace('kind = "kill"', 'kind = "pause"'), "forgets", 20,
+                          "(?s)lost-write: .*fault 0: pause")
+
     def test_a_queue_that_never_deletes_fails_the_check(self):
         self.check("never-deletes", 22, '"ack" must delete')
 

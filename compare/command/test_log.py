@@ -118,6 +118,11 @@ class Node:
         sync_path(directory.parent)
         self.records = recover(directory)
         self.storage = Storage(directory, variant)
+        if self.defect == "deletes-recovered":  # The records are still served from memory.
+            (directory / "0-0.log").unlink(missing_ok=True)
+            sync_path(directory)
+        if self.defect == "reopens-once" and self.storage.prefix > 1:
+            sys.exit("invalid database")
         self.appends = self.reads = 0
         self.was_read = False
         self.lock = threading.Lock()

@@ -33,6 +33,13 @@ class Row:
     overrides: tuple[str, ...] = ()
     # The rows keep the host busy, which turns a timeout into "inconclusive".
     is_timeout: bool = False
+    needs_final_crash: bool = False
+
+    def settings(self) -> tuple[str, ...]:
+        """Returns the overrides.  Most defects must be found without the final crash."""
+        if self.code == PASSED or self.needs_final_crash:
+            return self.overrides
+        return (*self.overrides, "check.final_crash=none")
 
 
 KILL_ROWS = [
@@ -55,7 +62,12 @@ KILL_ROWS = [
     Row("recovers-late", PASSED, nodes=(1,)),
     Row("fsync", PASSED, overrides=("check.linearizable_reads=true",)),
     Row("fsync", UNPROVEN, "no node has this role", (1,), ("fault.0.target=follower",)),
-    Row("ack-before-sync", PASSED, nodes=(1,)),
+    Row("ack-before-sync", PASSED, "only a kill", (1,),
+        ("load.durability=process", "system.0.settings.durability.process=unsynced")),
+    Row("deletes-recovered", SAFETY, "lost-write: .* after the final crash", (1,),
+        needs_final_crash=True),
+    Row("reopens-once", SAFETY, "n1 exited during recovery.*invalid database", (1,),
+        needs_final_crash=True),
     Row("logs-fatal", PASSED, nodes=(1,)),
     Row("logs-fatal", SAFETY, "n1 logged: FATAL", (1,), ("system.0.settings.crash_log.a=FATAL",)),
     Row("drops", SAFETY, "lost-write: 1 ", nodes=(1,)),
@@ -64,6 +76,14 @@ KILL_ROWS = [
     Row("stores-rejected", SAFETY, "G1a: 1 ", nodes=(1,)),
     Row("forgets-consumed", SAFETY, "lost-write: .*a consumer received"),
     Row("stale", SAFETY, "a read was empty", (1,), ("check.linearizable_reads=true",)),
+]
+# The fault of these rows is a kill, so that only the final crash cuts the power.
+FINAL_CUT_ROWS = [
+    Row("ack-before-sync", SAFETY, r"(?s)after the final crash.*records/\d-\d.log held", (1,),
+        needs_final_crash=True),
+    Row("no-directory-sync", PASSED, "final crash: power cut", (1,)),
+    Row("outside-data", PASSED, "not written to the nodes' data directories", (1,)),
+    Row("uses-attributes", PASSED, "again with check.final_crash=kill", (1,), NO_READS),
 ]
 POWER_LOSS_ROWS = [
     Row("ack-before-sync", SAFETY, r"records/0-\d.log held 1 of .*discarded 4 KiB"),
@@ -132,8 +152,9 @@ class Verdicts(unittest.TestCase):
                 for variant, code in (("read-only", LIVENESS), ("dies-in-recovery", SAFETY))}
             runs = [(row, nodes, fault,
                      pool.submit(run_harness, [HARNESS, "run"],
-                                 [scenario(row.variant, nodes, fault)], row.overrides))
-                    for fault, rows in (("kill", KILL_ROWS), ("power-loss", POWER_LOSS_ROWS))
+                                 [scenario(row.variant, nodes, fault)], row.settings()))
+                    for fault, rows in (("kill", KILL_ROWS + FINAL_CUT_ROWS),
+                                        ("power-loss", POWER_LOSS_ROWS))
                     for row in rows for nodes in row.nodes]
         for code, run in explorations.items():
             with self.subTest("explore", code=code):
@@ -142,6 +163,8 @@ class Verdicts(unittest.TestCase):
             with self.subTest(row.variant, nodes=nodes, fault=fault):
                 output = run.result()[1]
                 if fault == "power-loss" and "skipped: log" in output:
+                    self.skipTest(output)
+                if row in FINAL_CUT_ROWS and "this host cannot inject" in output:
                     self.skipTest(output)
                 is_excused = row.is_timeout and ": inconclusive" in output
                 self.expect(run.result(), UNPROVEN if is_excused else row.code, row.pattern)

@@ -94,6 +94,24 @@ public:
         return status_of(rd_kafka_begin_transaction(handle_.get()), "begin a transaction");
     }
 
+    Status send_offsets(const harness::PartitionOffsets& offsets,
+                        std::string_view group_metadata) override {
+        const client::RdPartitions list(rd_kafka_topic_partition_list_new(1));
+        for (const auto& [number, offset] : offsets) {
+            const char* topic = rd_kafka_topic_name(topics_->handle(number / partitions_));
+            const auto partition = static_cast<std::int32_t>(number % partitions_);
+            rd_kafka_topic_partition_list_add(list.get(), topic, partition)->offset = offset;
+        }
+        rd_kafka_consumer_group_metadata_t* group = nullptr;
+        WALRUS_RETURN_IF_ERROR(status_of(rd_kafka_consumer_group_metadata_read(
+                                             &group, group_metadata.data(), group_metadata.size()),
+                                         "decode the metadata of a consumer group"));
+        rd_kafka_error_t* error =
+            rd_kafka_send_offsets_to_transaction(handle_.get(), list.get(), group, transaction_ms_);
+        rd_kafka_consumer_group_metadata_destroy(group);
+        return status_of(error, "add offsets to a transaction");
+    }
+
     Status end_transaction(bool commits) override {
         const auto abort = [this] {
             return status_of(rd_kafka_abort_transaction(handle_.get(), transaction_ms_),
@@ -184,7 +202,7 @@ private:
             RD_KAFKA_VTYPE_PARTITION, partition, RD_KAFKA_VTYPE_MSGFLAGS, RD_KAFKA_MSG_F_COPY,
             RD_KAFKA_VTYPE_VALUE, record.value.data(), record.value.size(), RD_KAFKA_VTYPE_KEY,
             record.key.empty() ? nullptr : record.key.data(), record.key.size(),
-            RD_KAFKA_VTYPE_OPAQUE, &append,
+            RD_KAFKA_VTYPE_OPAQUE, &append, RD_KAFKA_VTYPE_TIMESTAMP, record.timestamp_ms,
             record.stamp.empty() ? RD_KAFKA_VTYPE_END : RD_KAFKA_VTYPE_HEADER, kStampHeader,
             record.stamp.data(), static_cast<ssize_t>(record.stamp.size()), RD_KAFKA_VTYPE_END);
     }

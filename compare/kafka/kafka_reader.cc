@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "compare/kafka/rdkafka_handle.h"
+#include "compare/kafka/streams/topic_handles.h"
 #include "harness/metrics/paced_clock.h"
 
 namespace walrus::compare {
@@ -67,11 +68,19 @@ public:
     }
 
     Result<std::uint64_t> read(const std::function<void(Bytes)>& visit) override {
-        return read_some([&](std::uint64_t, Bytes record) { visit(record); });
+        return read_some([&](const rd_kafka_message_t& message) { visit(payload_of(message)); });
     }
 
     Result<std::uint64_t> read_at(const std::function<void(std::uint64_t, Bytes)>& visit) override {
-        return read_some(visit);
+        return read_some([&](const rd_kafka_message_t& message) {
+            visit(static_cast<std::uint64_t>(message.offset), payload_of(message));
+        });
+    }
+
+    Result<std::uint64_t> read_records(
+        const std::function<void(const harness::IncomingRecord&)>& visit) override {
+        return read_some(
+            [&](const rd_kafka_message_t& message) { visit(incoming_record(message, 0)); });
     }
 
     bool wait(std::uint64_t timeout_ms) override {
@@ -80,6 +89,10 @@ public:
     }
 
 private:
+    static Bytes payload_of(const rd_kafka_message_t& message) {
+        return {static_cast<const std::byte*>(message.payload), message.len};
+    }
+
     template <class Visit>
     Result<std::uint64_t> read_some(const Visit& visit) {
         harness::PacedClock& clock = harness::machine_clock();
@@ -154,8 +167,7 @@ private:
                 if (!is_passing(message.err)) status = rd_error(message.err, "consume " + name_);
                 continue;
             }
-            visit(static_cast<std::uint64_t>(message.offset),
-                  Bytes(static_cast<const std::byte*>(message.payload), message.len));
+            visit(message);
             position_ = message.offset + 1;
             ++visited;
         }

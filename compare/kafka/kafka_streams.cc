@@ -133,6 +133,12 @@ Result<std::vector<std::int64_t>> KafkaStreams::end_offsets(const TopicSet& topi
     return query_end_offsets(consumer_properties(host_.options), topics);
 }
 
+Result<std::vector<std::int64_t>> KafkaStreams::committed_offsets(const TopicSet& topics,
+                                                                  const std::string& group,
+                                                                  std::uint64_t timeout_ns) {
+    return query_committed_offsets(consumer_properties(host_.options), topics, group, timeout_ns);
+}
+
 Result<std::unique_ptr<harness::Producer>> KafkaStreams::producer(const TopicSet& topics,
                                                                   harness::TopicRange range) {
     const KafkaOptions& options = host_.options;
@@ -154,6 +160,7 @@ Result<std::unique_ptr<harness::GroupConsumer>> KafkaStreams::consumer(
     harness::Settings properties =
         options.uses_java ? java_consumer_config(options) : group_consumer_properties(options);
     properties["group.id"] = group;
+    if (listener.commits_in_transactions()) properties["enable.auto.commit"] = "false";
     if (topics.transactional || options.transactional)
         properties["isolation.level"] = "read_committed";
     // If a broker forgets the start offsets, the group must not read the topic's whole history.

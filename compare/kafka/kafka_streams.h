@@ -31,6 +31,9 @@ public:
     harness::Settings client_settings() const override;
     Result<std::vector<pid_t>> client_processes() override;
     Result<std::vector<std::int64_t>> end_offsets(const harness::TopicSet& topics) override;
+    Result<std::vector<std::int64_t>> committed_offsets(const harness::TopicSet& topics,
+                                                        const std::string& group,
+                                                        std::uint64_t timeout_ns) override;
     Result<std::unique_ptr<harness::Producer>> producer(const harness::TopicSet& topics,
                                                         harness::TopicRange range) override;
     Result<std::unique_ptr<harness::GroupConsumer>> consumer(

@@ -34,6 +34,13 @@ std::string_view anomaly_name(AnomalyKind kind) {
         case AnomalyKind::kHalfTransaction: return "half-transaction";
         case AnomalyKind::kRedelivery: return "redelivery";
         case AnomalyKind::kUnfinished: return "unfinished";
+        case AnomalyKind::kWrongKey: return "wrong-key";
+        case AnomalyKind::kWrongHeader: return "wrong-header";
+        case AnomalyKind::kWrongTimestamp: return "wrong-timestamp";
+        case AnomalyKind::kLostCommit: return "lost-commit";
+        case AnomalyKind::kPhantomCommit: return "phantom-commit";
+        case AnomalyKind::kLostOutput: return "lost-output";
+        case AnomalyKind::kDuplicateOutput: return "duplicate-output";
     }
     return "unknown";
 }

@@ -34,11 +34,19 @@ enum class AnomalyKind {
     kHalfTransaction,      // Some of its records are there, and some are not.
     kRedelivery,           // A share group got a record after its ACCEPT, or twice without a fault.
     kUnfinished,           // A share group received a record, and never finished it.
+    kWrongKey,             // A record was read with another key than it was sent with.
+    kWrongHeader,          // A record's header is missing or changed.
+    kWrongTimestamp,       // A record's CreateTime timestamp is not the producer's.
+    kLostCommit,           // A group's offset fell below a confirmed commit.
+    kPhantomCommit,        // A group's stored offset is above every commit.
+    kLostOutput,           // An input record's offset is committed, but it has no output.
+    kDuplicateOutput,      // An input record has more than one committed output.
 };
 inline constexpr std::size_t kAnomalyKinds = 8;  // A benchmark's verdict has the first kinds.
 inline constexpr std::size_t kHistoryAnomalyKinds = 11;
 inline constexpr std::size_t kTransactionAnomalyKinds = 13;  // In a history with transactions.
 inline constexpr std::size_t kShareAnomalyKinds = 15;        // In a history with share groups.
+inline constexpr std::size_t kAllAnomalyKinds = 22;
 std::string_view anomaly_name(AnomalyKind kind);
 
 struct Anomaly {

@@ -84,8 +84,31 @@ struct OutgoingRecord {
     bool uses_partitioner = false;
     Bytes key = {};  // Empty for a record without a key.
     Bytes value = {};
-    Bytes stamp = {};  // It travels in a record header, unless it is empty.
+    Bytes stamp = {};               // It travels in a record header, unless it is empty.
+    std::int64_t timestamp_ms = 0;  // With 0, the client library uses the present time.
 };
+
+enum class TimestampType : std::uint8_t {
+    kUnreported,  // The client reports no timestamp, and may omit the key and the stamp too.
+    kCreateTime,
+    kLogAppendTime,
+};
+
+// The bytes are valid only during the call that passes them.
+struct IncomingRecord {
+    std::uint32_t partition = 0;
+    std::int64_t offset = 0;
+    Bytes key = {};
+    Bytes value = {};
+    Bytes stamp = {};  // Empty if the record has none.
+    // The size of the key and the value, if they stayed in a client process and are empty here.
+    std::uint64_t omitted_bytes = 0;
+    TimestampType timestamp_type = TimestampType::kUnreported;
+    std::int64_t timestamp_ms = 0;
+};
+
+// The next offset to read, by the number of the partition.
+using PartitionOffsets = std::map<std::uint32_t, std::int64_t>;
 
 // The producer of benchmarks, fault runs and the gate.  Used by one thread at a time.  Topics are
 // numbered [0, topics).  After Streams::open_topics(), producers and readers take a partition's
@@ -121,6 +144,12 @@ public:
     // transaction.
     virtual Status begin_transaction() { return Error{Errc::kUnsupported, "no transactions"}; }
     virtual Status end_transaction(bool /*commits*/) { return begin_transaction(); }
+    // Adds a consumer group's offsets to the open transaction.  `group_metadata` comes from
+    // ConsumerListener::joined().  The producer is unusable after an error.
+    virtual Status send_offsets(const PartitionOffsets& /*offsets*/,
+                                std::string_view /*group_metadata*/) {
+        return Error{Errc::kUnsupported, "this system cannot commit offsets in a transaction"};
+    }
     // For a writer that keeps a window full.  True: from now on completions come from work() and
     // drain() only, so the writer calls work() between appends and wherever it would wait.
     virtual bool lend_thread() { return false; }
@@ -153,6 +182,13 @@ public:
     // A reader is used through one of the two.
     virtual Result<std::uint64_t> read_at(const std::function<void(std::uint64_t, Bytes)>& visit) {
         return read([&](Bytes record) { visit(counted_++, record); });
+    }
+    // As read_at(), with every field that the system's records have.  The partition is not set.
+    virtual Result<std::uint64_t> read_records(
+        const std::function<void(const IncomingRecord&)>& visit) {
+        return read_at([&](std::uint64_t offset, Bytes value) {
+            visit({.offset = static_cast<std::int64_t>(offset), .value = value});
+        });
     }
     // Waits until there is more to read, for at most `timeout_ms`.  False: this reader cannot wait,
     // and the caller looks again after a while.

@@ -59,17 +59,6 @@ struct TopicSet {
     TopicRange all() const { return {0, static_cast<std::uint32_t>(names.size())}; }
 };
 
-// The bytes are valid only during the call that passes them.
-struct IncomingRecord {
-    std::uint32_t partition = 0;
-    std::int64_t offset = 0;
-    Bytes key = {};
-    Bytes value = {};
-    Bytes stamp = {};  // Empty if the record has none.
-    // The size of the key and the value, if they stayed in a client process and are empty here.
-    std::uint64_t omitted_bytes = 0;
-};
-
 // The outcome of the ACCEPT with which a member of a share group answered one delivery.
 enum class AcceptOutcome : std::uint8_t {
     kConfirmed,
@@ -93,10 +82,17 @@ public:
     virtual void assigned(const std::vector<std::uint32_t>& partitions) = 0;
     // Reports that a rebalance has begun.  Another call of assigned() ends it.
     virtual void revoked() = 0;
-    // Returns true if the listener needs the value of every record, and calls of committed().
+    // Returns true if the listener needs all fields of every record, and calls of committed().
     virtual bool needs_details() const { return false; }
     // Reports that the broker has confirmed the commit of `offset`, the next offset to read.
     virtual void committed(std::uint32_t /*partition*/, std::int64_t /*offset*/) {}
+    // Reports a commit that failed.  The broker may have applied it, or may still apply it.
+    virtual void commit_failed(std::uint32_t /*partition*/, std::int64_t /*offset*/) {}
+    // Returns true if the listener commits with Producer::send_offsets().  The consumer then
+    // commits nothing itself, and calls joined() before each call of assigned().
+    virtual bool commits_in_transactions() const { return false; }
+    // Reports the member's identity and generation, in a form that only the driver understands.
+    virtual void joined(std::string_view /*group_metadata*/) {}
     // A member of a share group calls this once for each record that it has received.
     virtual void accepted(const Acceptance& /*acceptance*/) {}
 };
@@ -149,6 +145,11 @@ public:
     virtual Result<std::vector<pid_t>> client_processes() = 0;
     // Returns the end offset of each partition.
     virtual Result<std::vector<std::int64_t>> end_offsets(const TopicSet& topics) = 0;
+    // Returns the group's committed offset in each partition, or -1 where it has none.  Retries for
+    // `timeout_ns` while the coordinator is unavailable.
+    virtual Result<std::vector<std::int64_t>> committed_offsets(const TopicSet& topics,
+                                                                const std::string& group,
+                                                                std::uint64_t timeout_ns) = 0;
     // Returns a producer with the defaults of a Kafka workload, which has the topics' metadata.
     virtual Result<std::unique_ptr<Producer>> producer(const TopicSet& topics,
                                                        TopicRange range) = 0;

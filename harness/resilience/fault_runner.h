@@ -41,6 +41,7 @@ public:
     void run(std::uint64_t begin_ns);
     // Returns the time at which the last fault was healed, or 0 if there was none.
     std::uint64_t healed_ns() const { return healed_ns_; }
+    std::uint32_t count() const { return next_id_; }
 
 private:
     struct Target {

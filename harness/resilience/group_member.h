@@ -5,12 +5,14 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <thread>
 #include <vector>
 
 #include "harness/driver/share_group.h"
 #include "harness/driver/streams.h"
 #include "harness/metrics/paced_clock.h"
+#include "harness/resilience/clients/record_processor.h"
 #include "harness/resilience/clients/run_builder.h"
 #include "harness/resilience/history/history_writer.h"
 
@@ -23,8 +25,9 @@ struct GroupMemberPlan {
     // The members of a group take turns, so that one of them leaves at this interval.  0: never.
     std::uint64_t rebalance_every_ns = 0;
     std::uint64_t run_id = 0;
-    bool records_commits = false;
-    const ShareGroup* share_group = nullptr;  // Null for a consumer group.
+    bool records_accepts_as_commits = false;              // For the availability of a share group.
+    const ShareGroup* share_group = nullptr;              // Null for a consumer group.
+    std::optional<RecordProcessor::Plan> processor = {};  // Set in a read-process-write load.
 };
 
 // Polls on its own thread and writes its assignments and records to the history.  When its turn
@@ -53,6 +56,7 @@ public:
 
     std::uint32_t group() const { return plan_.group; }
     // Returns one past the highest offset that the member has received from the partition.
+    // In a read-process-write load, only committed records count.
     std::uint64_t next_offset(std::uint32_t partition) const { return next_offsets_[partition]; }
 
 private:
@@ -71,10 +75,16 @@ private:
     void leave();
     // Writes the received records to the history, as one poll for each partition.
     void flush();
+    // Processes the received records.  A member that is about to leave does not commit them.
+    Status process(bool is_leaving);
+    void record_commit(std::uint32_t partition, std::int64_t offset, bool is_confirmed);
 
     void received(const IncomingRecord& record) override;
     void assigned(const std::vector<std::uint32_t>& partitions) override;
-    void revoked() override {}
+    void revoked() override;
+    void joined(std::string_view group_metadata) override;
+    bool commits_in_transactions() const override { return processor_.has_value(); }
+    void commit_failed(std::uint32_t partition, std::int64_t offset) override;
     bool needs_details() const override { return true; }
     void committed(std::uint32_t partition, std::int64_t offset) override;
     void accepted(const Acceptance& acceptance) override;
@@ -89,6 +99,8 @@ private:
     std::uint64_t poll_begin_ns_ = 0;
     std::map<std::uint32_t, Received> received_;
     std::vector<std::atomic<std::uint64_t>> next_offsets_;
+    std::optional<RecordProcessor> processor_;
+    bool has_processed_ = false;  // The present client has committed a transaction.
     std::unique_ptr<GroupConsumer> client_;
     std::atomic<bool> staying_{false};
     std::atomic<bool> stopping_{false};

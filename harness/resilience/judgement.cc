@@ -13,6 +13,7 @@
 #include "harness/resilience/ageing_findings.h"
 #include "harness/resilience/ageing_report.h"
 #include "harness/resilience/availability/availability_text.h"
+#include "harness/resilience/ending/checked_promises.h"
 #include "harness/resilience/history/loss_explanation.h"
 #include "harness/resilience/history/validity.h"
 
@@ -72,11 +73,29 @@ bool may_come_from_client(const History& history, AnomalyKind kind) {
            });
 }
 
+// Returns true if the scenario permits the anomaly, or another anomaly that entails it.
+bool is_permitted(const ResilienceCheck& check, AnomalyKind kind) {
+    if (contains(check.expect, anomaly_name(kind)) || contains(check.allow, anomaly_name(kind)))
+        return true;
+    switch (kind) {
+        // Both can put a position beyond the end of the log, and the client then starts at offset
+        // 0.
+        case AnomalyKind::kLostCommit:
+            return is_permitted(check, AnomalyKind::kLostWrite) ||
+                   is_permitted(check, AnomalyKind::kPollSkip);
+        case AnomalyKind::kPhantomCommit: return is_permitted(check, AnomalyKind::kPollSkip);
+        case AnomalyKind::kWrongKey:
+        case AnomalyKind::kWrongHeader:
+        case AnomalyKind::kWrongTimestamp: return is_permitted(check, AnomalyKind::kCorrupt);
+        default: return false;
+    }
+}
+
 void judge_safety(const History& history, const ResilienceCheck& check, ProofJudgement& judgement,
                   Reasons& reasons) {
     for (const AnomalyKind kind : judgement.verdict.found()) {
         const std::string name(anomaly_name(kind));
-        if (contains(check.expect, name) || contains(check.allow, name)) {
+        if (is_permitted(check, kind)) {
             judgement.expected.push_back(name);
             continue;
         }
@@ -194,6 +213,26 @@ void judge_liveness(const History& history, const ResilienceCheck& check,
     }
 }
 
+// Adds a reason for each read after the final crash that failed, and for unprocessed input.
+void judge_read_backs(const History& history, const HistoryVerdict& verdict, Reasons& reasons) {
+    for (const PollOp& poll : history.read_backs) {
+        if (poll.reached_end) continue;
+        reasons.add(ProofOutcome::kLiveness,
+                    fmt::format("{} could not be read after the final crash: {}",
+                                partition_name(history.header, poll.topic), poll.error));
+    }
+    for (const PollOp& poll : history.outputs) {
+        if (poll.reached_end) continue;
+        reasons.add(ProofOutcome::kLiveness,
+                    fmt::format("the output of group {} for {} could not be read: {}", *poll.group,
+                                partition_name(history.header, poll.topic), poll.error));
+    }
+    if (verdict.unprocessed == 0) return;
+    reasons.add(ProofOutcome::kLiveness,
+                fmt::format("{} input records were not processed within load.settle",
+                            format_count(verdict.unprocessed)));
+}
+
 // Adds a reason for each limit that was not met.  The verdicts already allow for a busy host.
 void judge_limits(const Availability& availability, Reasons& reasons) {
     for (const AvailabilityKey& key : kAvailabilityKeys) {
@@ -275,6 +314,18 @@ void add_workload_json(const HistoryHeader& header, const HistoryVerdict& verdic
     }
 }
 
+void add_promises_json(const History& history, const HistoryVerdict& verdict, json& document) {
+    if (history.header.rules < 4) return;
+    document["durability"] = durability_name(history.header.durability);
+    for (const PromiseCheck& promise : checked_promises(history, verdict))
+        document["promises"][promise.name] = {{"checked", promise.is_checked},
+                                              {"detail", promise.detail}};
+    if (!history.final_crash) return;
+    document["final_crash"] = {{"kind", history.final_crash->kind},
+                               {"limitation", history.final_crash->limitation},
+                               {"lost_records", verdict.lost_in_final_crash}};
+}
+
 // Returns a line about lost records that were acknowledged without an offset, or "".  Such records
 // are notable only if the system reports offsets for other records.
 std::string missing_offsets_text(const History& history, const HistoryVerdict& verdict) {
@@ -345,6 +396,29 @@ std::string availability_text(const HistoryHeader& header, const RecoveryFigures
     return text;
 }
 
+// Returns one line for each kind of anomaly that was found.
+std::string anomalies_text(const ProofJudgement& judgement) {
+    const HistoryVerdict& verdict = judgement.verdict;
+    std::string text;
+    for (const AnomalyKind kind : verdict.found()) {
+        const bool expected = contains(judgement.expected, anomaly_name(kind));
+        if (kind == AnomalyKind::kLostWrite && verdict.lost_unacknowledged > 0) {
+            text += fmt::format(
+                "  lost-write{}: {} of {} acknowledged records are missing from the log, and {} "
+                "unacknowledged records that a consumer received\n",
+                expected ? " (expected)" : "", format_count(verdict.lost_acknowledged()),
+                format_count(verdict.acknowledged), format_count(verdict.lost_unacknowledged));
+            continue;
+        }
+        const std::string total =
+            kind == AnomalyKind::kLostWrite ? " of " + format_count(verdict.acknowledged) : "";
+        text +=
+            fmt::format("  {}: {}{}{}: {}\n", anomaly_name(kind), format_count(verdict[kind].count),
+                        total, expected ? " (expected)" : "", anomaly_meaning(kind));
+    }
+    return text;
+}
+
 // Returns one line for each fault.
 std::string faults_text(const History& history, const ProofJudgement& judgement) {
     std::string text;
@@ -407,6 +481,16 @@ std::string_view anomaly_meaning(AnomalyKind kind) {
         case AnomalyKind::kRedelivery:
             return "a share group got records again after their ACCEPT, or before any fault";
         case AnomalyKind::kUnfinished: return "a share group never finished records that it got";
+        case AnomalyKind::kWrongKey: return "records were read with a changed key";
+        case AnomalyKind::kWrongHeader: return "records were read with a missing or changed header";
+        case AnomalyKind::kWrongTimestamp: return "records were read with a changed timestamp";
+        case AnomalyKind::kLostCommit:
+            return "the offset of a consumer group fell below a confirmed commit";
+        case AnomalyKind::kPhantomCommit:
+            return "a consumer group has an offset that it never committed";
+        case AnomalyKind::kLostOutput:
+            return "input records were committed as processed, but have no output";
+        case AnomalyKind::kDuplicateOutput: return "input records were processed more than once";
     }
     return "";
 }
@@ -424,6 +508,7 @@ ProofJudgement judge(const History& history, const ResilienceCheck& check) {
     }
     judge_safety(history, check, judgement, reasons);
     judge_liveness(history, check, judgement, reasons);
+    judge_read_backs(history, judgement.verdict, reasons);
     for (const std::string& reason : reasons_for_invalidity(history, check.may_refuse)) {
         reasons.add(ProofOutcome::kInvalid, reason);
     }
@@ -453,9 +538,10 @@ json judgement_json(const History& history, const ProofJudgement& judgement) {
     const HistoryVerdict& verdict = judgement.verdict;
     json anomalies = json::object();
     const bool has_transactions = std::ranges::any_of(history.appends, &AppendOp::ending_ns);
-    const std::size_t kinds = history.header.has_share_groups() ? kShareAnomalyKinds
-                              : has_transactions                ? kTransactionAnomalyKinds
-                                                                : kHistoryAnomalyKinds;
+    const std::size_t kinds = history.header.rules >= 4           ? kAllAnomalyKinds
+                              : history.header.has_share_groups() ? kShareAnomalyKinds
+                              : has_transactions                  ? kTransactionAnomalyKinds
+                                                                  : kHistoryAnomalyKinds;
     for (std::size_t i = 0; i < kinds; ++i) {
         const Anomaly& anomaly = verdict.anomalies[i];
         anomalies[std::string(anomaly_name(static_cast<AnomalyKind>(i)))] = {
@@ -497,6 +583,7 @@ json judgement_json(const History& history, const ProofJudgement& judgement) {
     if (explains_power_cuts(history, judgement))
         document["loss_explanation"] = explanation_json(explain_loss(history, verdict));
     add_workload_json(history.header, verdict, document);
+    add_promises_json(history, verdict, document);
     add_ageing_json(history, judgement, document);
     return document;
 }
@@ -521,24 +608,10 @@ std::string judgement_text(const History& history, const ProofJudgement& judgeme
         format_count(verdict.acknowledged), format_count(verdict.failed),
         format_count(verdict.unknown), format_count(verdict.unknown_found),
         format_count(verdict.in_log));
-    for (const AnomalyKind kind : verdict.found()) {
-        const bool expected = contains(judgement.expected, anomaly_name(kind));
-        if (kind == AnomalyKind::kLostWrite && verdict.lost_unacknowledged > 0) {
-            text += fmt::format(
-                "  lost-write{}: {} of {} acknowledged records are missing from the log, and {} "
-                "unacknowledged records that a consumer received\n",
-                expected ? " (expected)" : "", format_count(verdict.lost_acknowledged()),
-                format_count(verdict.acknowledged), format_count(verdict.lost_unacknowledged));
-            continue;
-        }
-        const std::string total =
-            kind == AnomalyKind::kLostWrite ? " of " + format_count(verdict.acknowledged) : "";
-        text +=
-            fmt::format("  {}: {}{}{}: {}\n", anomaly_name(kind), format_count(verdict[kind].count),
-                        total, expected ? " (expected)" : "", anomaly_meaning(kind));
-    }
+    text += anomalies_text(judgement);
     text += missing_offsets_text(history, verdict) + refusal_text(history, judgement);
     if (verdict.found().empty()) text += "  anomalies: none\n";
+    text += promises_text(history, verdict);
     if (explains_power_cuts(history, judgement)) text += power_cut_text(history, verdict);
     if (history.header.lacks_node_reads) {
         text +=

@@ -48,7 +48,7 @@ void NodeHealth::restart_failed(std::uint32_t node, const Error& error) {
             name, error.message));
         has_failure_ = true;
     } else if (has_exited(node)) {
-        history_.crash(fmt::format("{} exited during recovery: {}", name, error.message));
+        history_.crash(name + kExitedInRecovery + error.message);
         has_failure_ = true;
     } else if (error.code == Errc::kTimeout) {
         history_.stall(fmt::format("{} did not finish its recovery: {}", name, error.message));

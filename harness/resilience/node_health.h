@@ -40,6 +40,7 @@ public:
     // Marks a node whose data was corrupted or destroyed.  Its exit is no crash, and the other
     // nodes must keep working without it.
     void mark_damaged(std::uint32_t node) { damaged_.insert(node); }
+    bool is_damaged(std::uint32_t node) const { return damaged_.contains(node); }
     // Returns true if the node is damaged and has exited.
     bool is_lost(std::uint32_t node) const { return damaged_.contains(node) && has_exited(node); }
 

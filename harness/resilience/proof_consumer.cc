@@ -57,8 +57,8 @@ bool ProofConsumer::poll(std::uint32_t topic) {
     const bool lags = follow.reader->leave_backlog();
     PollOp poll{.consumer = follow.id, .topic = topic, .begin_ns = clock_.monotonic_ns()};
     RunBuilder runs(plan_.run_id, poll);
-    const auto got = follow.reader->read_at(
-        [&](std::uint64_t offset, Bytes record) { runs.add(offset, record); });
+    const auto got =
+        follow.reader->read_records([&](const IncomingRecord& record) { runs.add(record); });
     poll.end_ns = clock_.monotonic_ns();
     if (!got) poll.error = got.error().message;
     const bool may_be_stale = !lags && runs.empty() && plan_.progress != nullptr &&

@@ -10,6 +10,7 @@
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/secrets.h"
 #include "harness/metrics/machine.h"
+#include "harness/resilience/ending/final_crash_plan.h"
 #include "harness/resilience/fault/command_fault.h"
 #include "harness/resilience/fault/fault.h"
 #include "harness/resilience/fault/gray_fault.h"
@@ -64,7 +65,17 @@ public:
                     *reason);
             }
             if (on_progress) on_progress(system.name);
-            result_.runs.push_back(run_system(system));
+            ProofRun finished = run_system(system, task_.overrides);
+            if (needs_plain_disk(system, finished)) {
+                fmt::print(stderr,
+                           "walrus-harness: {} uses a file operation that the simulated power cut "
+                           "does not support; running it again with check.final_crash=kill\n",
+                           system.name);
+                std::vector<Override> overrides = task_.overrides;
+                overrides.emplace_back("check.final_crash=kill");
+                finished = run_system(system, overrides);
+            }
+            result_.runs.push_back(std::move(finished));
         }
         result_.interrupted = noted_signal() != 0;
         const json about = {{"run",
@@ -93,10 +104,25 @@ private:
         return {};
     }
 
-    ProofRun run_system(const SystemSpec& system) {
+    // Returns true if the system failed with EOPNOTSUPP on a FUSE file system that the scenario did
+    // not ask for.
+    bool needs_plain_disk(const SystemSpec& system, const ProofRun& finished) const {
+        const ResilienceScenario& scenario = task_.scenario;
+        const auto is_unsupported = [](const std::string& text) {
+            return text.find("peration not supported") != std::string::npos;
+        };
+        return scenario.check.final_crash == FinalCrashKind::kAuto && !needs_fault_disk(scenario) &&
+               plan_final_crash(scenario, system).kind == FinalCrashKind::kPowerLoss &&
+               (is_unsupported(finished.error) ||
+                std::ranges::any_of(finished.history.notes, is_unsupported));
+    }
+
+    ProofRun run_system(const SystemSpec& system, const std::vector<Override>& overrides) {
         const std::string history =
             fmt::format("{}/histories/{}.jsonl", workspace_.bundle(), system.name);
-        const Status done = run_child(system, history);
+        std::error_code ignored;
+        std::filesystem::remove(history, ignored);  // An earlier attempt may have left one.
+        const Status done = run_child(system, history, overrides);
         auto found = read_history(history);
         ProofRun run{.system = system.name, .error = {}, .history = {}, .judgement = {}};
         if (found) run = judge_run(system.name, std::move(*found), task_.scenario.check);
@@ -112,7 +138,8 @@ private:
         std::filesystem::remove(states, ignored);  // It stays if another system has states.
     }
 
-    Status run_child(const SystemSpec& system, const std::string& history) {
+    Status run_child(const SystemSpec& system, const std::string& history,
+                     const std::vector<Override>& overrides) {
         if (system.driver == kCommandDriver) {
             // The scenario only names the driver file, so the bundle gets its settings.
             SystemSpec masked = system;
@@ -131,7 +158,7 @@ private:
         job.run_id = random_.next() >> (64 - kRunIdBits);
         job.proof = {.text = task_.text,
                      .path = task_.scenario.path,
-                     .overrides = task_.overrides,
+                     .overrides = overrides,
                      .seed = task_.scenario.seed,
                      .history = history,
                      .logs = workspace_.bundle() + "/logs"};

@@ -156,12 +156,14 @@ ProofWriter::Pending* ProofWriter::take_slot() {
 }
 
 void ProofWriter::send(Pending& slot, std::uint64_t due_ns) {
-    const auto [sequence, record] = records_.next(due_ns);
+    const std::uint64_t sent_ns = clock_.monotonic_ns();
+    const auto [sequence, record] =
+        records_.next(due_ns, system_.streams() == nullptr ? 0 : clock_.wall_ms());
     slot.append = {.writer = plan_.writer,
                    .sequence = sequence,
                    .topic = record.partition,
                    .due_ns = due_ns,
-                   .sent_ns = clock_.monotonic_ns()};
+                   .sent_ns = sent_ns};
     history_.append_sent(slot.append);
     plan_.progress.sent(slot.append);
     Status sent = producer_->send(record, slot);

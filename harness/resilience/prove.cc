@@ -8,18 +8,16 @@
 #include <optional>
 #include <set>
 #include <span>
-#include <tuple>
 #include <utility>
 #include <vector>
 
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/nodes.h"
-#include "harness/driver/parallel.h"
 #include "harness/driver/streams.h"
 #include "harness/resilience/availability/cluster_monitor.h"
 #include "harness/resilience/clients/recovery_wait.h"
-#include "harness/resilience/clients/run_builder.h"
 #include "harness/resilience/clients/side_load.h"
+#include "harness/resilience/ending/final_reads.h"
 #include "harness/resilience/fault_runner.h"
 #include "harness/resilience/group_member.h"
 #include "harness/resilience/history/history_writer.h"
@@ -34,11 +32,7 @@ namespace walrus::harness {
 namespace {
 
 constexpr std::uint64_t kLookNs = 5'000'000;
-constexpr std::uint64_t kPatienceForLateNs = 5'000'000'000;
 constexpr std::uint64_t kShareProgressPollNs = 200'000'000;
-constexpr std::uint64_t kReadAgainNs = 1'000'000'000;
-// Final reads mostly wait for the broker, up to 10 s each if their topic is gone.
-constexpr std::uint32_t kParallelReads = 32;
 constexpr std::uint64_t kMostLogBytes = 16 << 20;
 
 class Proving {
@@ -82,8 +76,7 @@ public:
         for (const auto& writer : writers_) writer->stop();
         if (monitor_) monitor_->finish();
         WALRUS_RETURN_IF_ERROR(system_.check_client());
-        final_reads();
-        WALRUS_RETURN_IF_ERROR(system_.check_client());
+        WALRUS_RETURN_IF_ERROR(read_crash_and_read());
         look_for_crashes();
         compare_copies();
         note_neighbours();
@@ -154,10 +147,15 @@ private:
             return Error{Errc::kUnsupported,
                          "this system does not support partitions, keys or consumer groups"};
         }
-        auto topics = system_.streams()->open_topics(
-            {.topics = load.topics, .partitions = load.stream.partitions, .groups = load.readers});
+        const std::uint32_t outputs = load.is_read_process_write ? load.readers * load.topics : 0;
+        auto topics = system_.streams()->open_topics({.topics = load.topics + outputs,
+                                                      .partitions = load.stream.partitions,
+                                                      .groups = load.readers});
         if (!topics) return std::move(topics).error();
         topics_ = std::move(*topics);
+        // The groups subscribe only to the input topics.
+        topics_.names.resize(load.topics);
+        topics_.start_offsets.resize(load.partition_count());
         return {};
     }
 
@@ -184,7 +182,10 @@ private:
                    .has_lagging_reads = request_.has_synchronous_reads,
                    .lacks_node_reads =
                        nodes != nullptr && nodes->count() > 1 && !nodes->has_node_readers(),
-                   .delivery_limit = load.has_share_groups ? kShareDeliveryLimit : 0};
+                   .delivery_limit = load.has_share_groups ? kShareDeliveryLimit : 0,
+                   .durability = load.durability,
+                   .has_record_fields = system_.streams() != nullptr,
+                   .is_read_process_write = load.is_read_process_write};
         auto history = HistoryWriter::create(request_.history, header_);
         if (!history) return std::move(history).error();
         history_ = std::move(*history);
@@ -237,13 +238,20 @@ private:
             share_group = share_groups_.emplace_back(std::move(*opened)).get();
         }
         for (std::uint32_t member = 0; member < load.stream.consumers; ++member) {
-            const GroupMemberPlan plan{.group = group,
-                                       .member = member,
-                                       .members = load.stream.consumers,
-                                       .rebalance_every_ns = load.stream.rebalance_every_ns,
-                                       .run_id = request_.run_id,
-                                       .records_commits = scenario_.check.availability.has_value(),
-                                       .share_group = share_group};
+            GroupMemberPlan plan{
+                .group = group,
+                .member = member,
+                .members = load.stream.consumers,
+                .rebalance_every_ns = load.stream.rebalance_every_ns,
+                .run_id = request_.run_id,
+                .records_accepts_as_commits = scenario_.check.availability.has_value(),
+                .share_group = share_group};
+            if (load.is_read_process_write) {
+                const auto writer = static_cast<std::uint32_t>(load.writers + members_.size());
+                plan.processor = RecordProcessor::Plan{
+                    .make_producer = [this, writer] { return system_.producer(writer); },
+                    .first_output = header_.first_output(group)};
+            }
             members_.push_back(std::make_unique<GroupMember>(*system_.streams(), topics_, *history_,
                                                              clock_, plan));
             WALRUS_RETURN_IF_ERROR(members_.back()->start());
@@ -297,6 +305,7 @@ private:
                             .acknowledged = [this] { return acknowledged(); },
                             .some_record = [this] { return some_record(); }});
         faults.run(begin_phase("fault", 0));
+        faults_ = faults.count();
         return faults.healed_ns();
     }
 
@@ -304,8 +313,7 @@ private:
     // takes too long.
     void await_recovery(std::uint64_t healed_ns) {
         const ResilienceCheck check = check_of(scenario_.check, request_.system);
-        // A fault that is expected to destroy records can destroy their topic too.
-        if (std::ranges::count(check.expect, "lost-write") > 0) return;
+        if (expects_loss()) return;
         if (acknowledged() == 0) return;  // The run is invalid.
         RecoveryWait wait(progress_, header_,
                           {.healed_ns = healed_ns,
@@ -342,12 +350,57 @@ private:
         return std::nullopt;
     }
 
-    // Reads every partition to its end, and waits until the consumers have all of that too.
-    void final_reads() {
-        const std::vector<std::uint64_t> ends = read_all_partitions();
+    // Reads everything, crashes and restarts the nodes, and reads everything again.
+    Status read_crash_and_read() {
+        const EndingContext context{system_, request_, clock_, *history_, *health_};
+        std::vector<std::uint64_t> ends(header_.topics);
+        for (std::uint32_t topic = 0; topic < header_.topics; ++topic) {
+            for (const auto& writer : writers_)
+                ends[topic] = std::max(ends[topic], writer->acknowledged_end(topic));
+        }
+        const auto crash_nodes = [&](bool is_readable) {
+            return run_final_crash(
+                context,
+                {.is_readable = is_readable, .acknowledged = acknowledged(), .faults = faults_});
+        };
+        // The final reads empty a queue, which would leave nothing for the crash to lose.
+        const bool crashes_first = is_running_queue();
+        FinalCrashOutcome crash;
+        if (crashes_first) crash = crash_nodes(true);
+        FinalReads reads(context, header_);
+        reads.read_all(ends);
+        finish_consumers(reads);
+        WALRUS_RETURN_IF_ERROR(system_.check_client());
+        if (!crashes_first) crash = crash_nodes(reads.is_readable());
+        FinalReads::ReadBack after{.is_readable = reads.is_readable() && crash.can_serve};
+        if (crash.has_crashed && after.is_readable) after = reads.read_back();
+        // A harmless power cut must not be offered as the cause of another violation.
+        if (crashes_first || !after.is_complete) {
+            for (const PowerCutRecord& cut : crash.power_cuts) history_->power_cut(cut);
+        }
+        if (after.is_readable && !header_.has_share_groups() && !expects_loss())
+            reads.read_groups(topics_);
+        return system_.check_client();
+    }
+
+    // Returns true if the system is up, and deletes the records that it has delivered.
+    bool is_running_queue() {
+        if (!request_.has_synchronous_reads || health_->have_all_exited()) return false;
+        const auto reader = system_.reader(0);
+        return reader && (*reader)->leave_backlog();
+    }
+
+    // Returns true if a fault is expected to destroy records.  It can destroy their topic too.
+    bool expects_loss() const {
+        return std::ranges::count(check_of(scenario_.check, request_.system).expect, "lost-write") >
+               0;
+    }
+
+    // Waits until the consumers have everything that the final reads found, and stops them.
+    void finish_consumers(const FinalReads& reads) {
         const std::uint64_t deadline_ns = clock_.monotonic_ns() + scenario_.load.settle_ns;
-        for (std::uint32_t topic = 0; topic < ends.size(); ++topic) {
-            await(deadline_ns, [&] { return is_consumed(topic, ends[topic]); });
+        for (std::uint32_t topic = 0; topic < header_.topics; ++topic) {
+            await(deadline_ns, [&] { return is_consumed(topic, reads.end_offset(topic)); });
         }
         for (std::uint32_t group = 0; group < share_groups_.size(); ++group)
             await_share_group(group, deadline_ns);
@@ -371,20 +424,6 @@ private:
                                     progress.error().message));
     }
 
-    // Reads every partition through every node.  Returns the end offset of each partition.
-    std::vector<std::uint64_t> read_all_partitions() {
-        const std::uint32_t count = scenario_.load.partition_count();
-        const std::vector<Source> all = sources();
-        std::vector<std::uint64_t> ends(count, 0);
-        std::ignore = run_in_parallel(count, kParallelReads, [&](std::uint64_t job) {
-            const auto topic = static_cast<std::uint32_t>(job);
-            for (const Source& source : all)
-                ends[topic] = std::max(ends[topic], read_to_end(topic, source));
-            return Status();  // The history has the errors.
-        });
-        return ends;
-    }
-
     // Returns true if every consumer and every group has reached offset `end` of the partition.
     bool is_consumed(std::uint32_t topic, std::uint64_t end) const {
         std::set<std::uint32_t> groups;
@@ -395,74 +434,6 @@ private:
                std::ranges::all_of(consumers_, [&](const auto& consumer) {
                    return consumer->next_offset(topic) >= end;
                });
-    }
-
-    // Whom a final read asks; no number: the system decides.
-    struct Source {
-        std::string name = {};
-        std::optional<std::uint32_t> node = {};
-        bool is_down = false;  // No node is running.
-    };
-
-    // Every node that is back, one after the other.
-    std::vector<Source> sources() {
-        Nodes* nodes = system_.nodes();
-        std::vector<Source> all;
-        const bool reads_each = header_.nodes > 1 && !header_.lacks_node_reads;
-        for (std::uint32_t i = 0; reads_each && i < header_.nodes; ++i) {
-            const std::string name = nodes->facts(i).name;
-            if (!health_->down().contains(name) && !health_->is_lost(i))
-                all.push_back({.name = name, .node = i});
-        }
-        if (all.empty()) all.push_back({.is_down = health_->have_all_exited()});
-        return all;
-    }
-
-    // A read that ends before what was acknowledged is done again for a while: what it does not
-    // give may be late and not lost.
-    std::uint64_t read_to_end(std::uint32_t topic, const Source& source) {
-        std::uint64_t acknowledged_end = 0;
-        for (const auto& writer : writers_) {
-            acknowledged_end = std::max(acknowledged_end, writer->acknowledged_end(topic));
-        }
-        std::uint64_t end = 0;
-        clock_.poll_until(kPatienceForLateNs, kReadAgainNs, [&] {
-            end = std::max(end, final_read(topic, source));
-            return end >= acknowledged_end;
-        });
-        return end;
-    }
-
-    Result<std::unique_ptr<Reader>> open_reader(std::uint32_t topic, const Source& source) {
-        if (source.node) return system_.nodes()->reader(*source.node, topic);
-        // A client would look for a server for half a minute.
-        if (source.is_down) return Error{Errc::kClosed, "no node is running"};
-        return system_.reader(topic);
-    }
-
-    // Returns one past the last offset.
-    std::uint64_t final_read(std::uint32_t topic, const Source& source) {
-        PollOp poll{.topic = topic,
-                    .begin_ns = clock_.monotonic_ns(),
-                    .final_read = true,
-                    .node = source.name};
-        RunBuilder runs(request_.run_id, poll);
-        auto reader = open_reader(topic, source);
-        while (reader) {
-            const auto got = (*reader)->read_at(
-                [&](std::uint64_t offset, Bytes record) { runs.add(offset, record); });
-            poll.reached_end = got && *got == 0;
-            if (!got) poll.error = got.error().message;
-            if (!got || *got == 0) break;
-        }
-        if (!reader) {
-            poll.error = reader.error().message;
-            // A topic that is gone has an end: there is nothing.
-            poll.reached_end = reader.error().code == Errc::kNotFound;
-        }
-        poll.end_ns = clock_.monotonic_ns();
-        history_->poll(poll);
-        return runs.next_offset();
     }
 
     // Servers that are not there any more, and what their logs say.
@@ -517,6 +488,7 @@ private:
     LoadPace pace_;
     Neighbours neighbours_;
     std::string phase_ = "start";
+    std::uint32_t faults_ = 0;  // The number of faults that were injected.
     ValuePool payloads_;
     TopicSet topics_;  // Empty unless the load needs streams.
     std::vector<std::unique_ptr<ShareGroup>> share_groups_;

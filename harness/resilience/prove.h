@@ -7,6 +7,7 @@
 #include "harness/driver/driver.h"
 #include "harness/metrics/paced_clock.h"
 #include "harness/resilience/clock/node_clocks.h"
+#include "harness/resilience/ending/final_crash_plan.h"
 #include "harness/resilience/fault/dns_server.h"
 #include "harness/resilience/faultfs/fault_disk.h"
 #include "harness/resilience/faultfs/node_disks.h"
@@ -35,12 +36,13 @@ struct ProveRequest {
     DnsServer* dns = nullptr;    // Null unless the scenario has slow DNS.
     bool destroys_quorum = false;
     ObjectStoreProxy* object_store = nullptr;  // Null unless the scenario has an object store.
+    FinalCrashPlan final_crash = {};           // A power cut needs `disk`.
 };
 
 // Phases: warm-up, steady, fault (until every fault is healed), healed, final.  In the last one
 // nothing is sent any more, every topic is read from its start to its end, and the consumers have
-// time to get what is left.  An error means that there is no history worth judging; whatever else
-// happens is in it.
+// time to get what is left.  All nodes then crash and restart, and everything is read again.  An
+// error means that there is no history worth judging; whatever else happens is in it.
 Status prove(System& system, const ProveRequest& request, PacedClock& clock);
 
 }  // namespace walrus::harness

@@ -71,8 +71,27 @@ Status set_up_disks(const ResilienceScenario& scenario, const std::string& direc
     auto mounted = FaultDisk::mount(directory);
     if (!mounted) return std::move(mounted).error();
     parts.disk = std::move(*mounted);
-    WALRUS_RETURN_IF_ERROR(parts.disk->set_model(scenario.disk_model));
+    WALRUS_RETURN_IF_ERROR(parts.disk->set_model(disk_model_of(scenario)));
     return has_limits ? parts.disks->throttle_with(*parts.disk) : Status();
+}
+
+// Plans the final crash, and mounts the FUSE file system if only that crash needs it.
+Result<FinalCrashPlan> set_up_final_crash(const Registry& registry,
+                                          const ResilienceScenario& scenario, const Job& job,
+                                          Parts& parts) {
+    const auto driver = registry.find(job.system.driver);
+    if (!driver || (*driver)->describe().level != Level::kServer) return FinalCrashPlan{};
+    FinalCrashPlan plan = plan_final_crash(scenario, job.system);
+    if (plan.kind != FinalCrashKind::kPowerLoss || parts.disk) return plan;
+    auto mounted = FaultDisk::mount(job.directory);
+    if (mounted) {
+        parts.disk = std::move(*mounted);
+        WALRUS_RETURN_IF_ERROR(parts.disk->set_model(disk_model_of(scenario)));
+        return plan;
+    }
+    if (scenario.check.final_crash == FinalCrashKind::kPowerLoss) return mounted.error();
+    return FinalCrashPlan{FinalCrashKind::kKill,
+                          "this host cannot inject one: " + mounted.error().message};
 }
 
 // Creates the network and the name server, and adds them to `places`, which keep their disks.
@@ -155,6 +174,29 @@ void shorten_group_timeouts(const Registry& registry, SystemSpec& system) {
     if ((*driver)->capabilities(shortened)) system.settings = std::move(shortened);
 }
 
+// Makes Apache Kafka sync its internal topics if the durability class needs that, unless the
+// scenario decides.  The class is otherwise a topic config, which covers neither offsets nor
+// transactions.
+void sync_internal_topics(const ResilienceLoad& load, SystemSpec& system) {
+    if (system.driver != "kafka" || system.settings.contains("address")) return;
+    if (load.durability >= Durability::kDisk &&
+        (load.readers > 0 || load.stream.transaction > 0 || load.churn.any()))
+        system.settings.try_emplace("broker.log.flush.interval.messages", "1");
+}
+
+// Adds the settings that the scenario implies for the system.
+void adapt_settings(const Registry& registry, const ResilienceScenario& scenario,
+                    SystemSpec& system) {
+    scale_start_timeout(registry, scenario.check.timeout_multiplier, system);
+    // A driver file also serves benchmarks, which are the only runs that need a warm broker.
+    if (has_kafka_client(system)) system.settings.try_emplace("warm_up", "0s");
+    if (scenario.load.readers > 0) shorten_group_timeouts(registry, system);
+    if (const std::uint64_t retention_ns = scenario.load.retention_ns; retention_ns > 0) {
+        system.settings["topic.retention.ms"] = fmt::format("{}", retention_ns / 1'000'000);
+    }
+    sync_internal_topics(scenario.load, system);
+}
+
 }  // namespace
 
 Status do_prove_job(const Registry& registry, Job job, std::shared_ptr<void>& held) {
@@ -166,19 +208,15 @@ Status do_prove_job(const Registry& registry, Job job, std::shared_ptr<void>& he
     std::vector<NodePlace> places(nodes_of(job.system));
     std::string warning;
     WALRUS_RETURN_IF_ERROR(set_up_disks(*scenario, job.directory, places, *parts));
+    const auto final_crash = set_up_final_crash(registry, *scenario, job, *parts);
+    if (!final_crash) return final_crash.error();
     WALRUS_RETURN_IF_ERROR(set_up_network(*scenario, job.directory, places, *parts, warning));
     if (scenario->has_object_store)
         WALRUS_RETURN_IF_ERROR(set_up_object_store(job.directory, places, *parts));
     job.row.durability = scenario->load.durability = durability_of(*scenario, job.system);
     job.row.name = scenario->name;
     job.row.workload = scenario->load;
-    scale_start_timeout(registry, scenario->check.timeout_multiplier, job.system);
-    // A driver file also serves benchmarks, which are the only runs that need a warm broker.
-    if (has_kafka_client(job.system)) job.system.settings.try_emplace("warm_up", "0s");
-    if (scenario->load.readers > 0) shorten_group_timeouts(registry, job.system);
-    if (const std::uint64_t retention_ns = scenario->load.retention_ns; retention_ns > 0) {
-        job.system.settings["topic.retention.ms"] = fmt::format("{}", retention_ns / 1'000'000);
-    }
+    adapt_settings(registry, *scenario, job.system);
     if (std::ranges::any_of(scenario->faults, is_clock_fault, &FaultPlan::kind)) {
         auto clocks = NodeClocks::attach(places);
         if (!clocks) return std::move(clocks).error();
@@ -211,7 +249,8 @@ Status do_prove_job(const Registry& registry, Job job, std::shared_ptr<void>& he
                .disks = parts->disks.get(),
                .dns = parts->dns.get(),
                .destroys_quorum = destroys_quorum(*scenario, job.system),
-               .object_store = parts->object_store ? &parts->object_store->proxy() : nullptr},
+               .object_store = parts->object_store ? &parts->object_store->proxy() : nullptr,
+               .final_crash = *final_crash},
               machine_clock());
     Status intact = parts->check_intact();
     if (intact) return proved;

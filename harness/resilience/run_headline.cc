@@ -31,6 +31,13 @@ std::string anomaly_clause(AnomalyKind kind, std::uint64_t count) {
         case AnomalyKind::kHalfTransaction: return "stored only part of " + counted("transaction");
         case AnomalyKind::kRedelivery: return "wrongly redelivered " + counted("record");
         case AnomalyKind::kUnfinished: return "left " + counted("record") + " unfinished";
+        case AnomalyKind::kWrongKey: return "changed the key of " + counted("record");
+        case AnomalyKind::kWrongHeader: return "changed the header of " + counted("record");
+        case AnomalyKind::kWrongTimestamp: return "changed the timestamp of " + counted("record");
+        case AnomalyKind::kLostCommit: return "lost " + counted("offset commit");
+        case AnomalyKind::kPhantomCommit: return "invented " + counted("offset commit");
+        case AnomalyKind::kLostOutput: return "lost the output of " + counted("record");
+        case AnomalyKind::kDuplicateOutput: return "stored " + counted("duplicate output");
     }
     return "";
 }
@@ -97,6 +104,13 @@ std::string records_clause(const HistoryVerdict& verdict) {
     return fmt::format("lost none of {} acknowledged records", all);
 }
 
+// Names the last event that restarted a node.  A failed restart ends the injection of faults.
+std::string last_crash_name(const History& history) {
+    const std::string kind = history.final_crash ? history.final_crash->kind : "none";
+    if (kind != "none") return kind == "kill" ? "the final kill" : "the final power cut";
+    return history.faults.empty() ? "a restart" : "the fault " + history.faults.back().kind;
+}
+
 }  // namespace
 
 bool is_judged(const ProofRun& run) {
@@ -107,13 +121,30 @@ bool is_expected(const ProofRun& run, AnomalyKind kind) {
     return std::ranges::count(run.judgement.expected, anomaly_name(kind)) > 0;
 }
 
+std::vector<std::string> reopen_errors(const ProofRun& run) {
+    std::vector<std::string> errors;
+    if (run.history.header.rules < 4) return errors;
+    for (const std::string& crash : run.history.crashes) {
+        if (crash.find(kExitedInRecovery) != std::string::npos) errors.push_back(crash);
+    }
+    const auto failed = std::ranges::find(run.history.read_backs, false, &PollOp::reached_end);
+    if (failed != run.history.read_backs.end() && run.judgement.outcome >= ProofOutcome::kLiveness)
+        errors.push_back("A read after the restart failed: " + failed->error);
+    return errors;
+}
+
 RunHeadline headline_of(const ProofRun& run) {
     if (!is_judged(run)) return {run.system + " could not be tested", "not judged"};
     const ProofOutcome outcome = run.judgement.outcome;
     const HistoryVerdict& verdict = run.judgement.verdict;
     RunHeadline headline{.sentence = fmt::format("{} {}", run.system, records_clause(verdict)),
                          .outcome = std::string(outcome_text(outcome))};
-    if (verdict.unchecked == 0 || outcome == ProofOutcome::kSafety) {
+    if (!reopen_errors(run).empty()) {
+        headline.sentence = fmt::format("{} could not reopen its data after {}", run.system,
+                                        last_crash_name(run.history));
+        if (verdict.lost_acknowledged() > 0)
+            headline.sentence += ", and " + records_clause(verdict);
+    } else if (verdict.unchecked == 0 || outcome == ProofOutcome::kSafety) {
         headline.sentence += qualification(run);
     } else if (!run.history.complete) {
         headline.sentence =

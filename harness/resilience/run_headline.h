@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "harness/cli/prover.h"
 #include "harness/resilience/proof_bundle.h"
@@ -18,6 +19,10 @@ struct RunHeadline {
 bool is_judged(const ProofRun& run);
 // Returns true if the scenario expects or allows the anomaly, and the run has it.
 bool is_expected(const ProofRun& run, AnomalyKind kind);
+
+// Returns the errors of the nodes that exited when they were restarted, or of a read that failed
+// after the final crash.  They quote the system's own messages.
+std::vector<std::string> reopen_errors(const ProofRun& run);
 
 RunHeadline headline_of(const ProofRun& run);
 

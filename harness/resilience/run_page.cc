@@ -12,6 +12,7 @@
 #include "harness/resilience/availability/availability_text.h"
 #include "harness/resilience/availability_charts.h"
 #include "harness/resilience/curve_charts.h"
+#include "harness/resilience/ending/checked_promises.h"
 #include "harness/resilience/page_frame.h"
 #include "harness/resilience/power_cut_section.h"
 #include "harness/resilience/time_charts.h"
@@ -64,6 +65,8 @@ std::string anomaly_total(const ProofRun& run, AnomalyKind kind) {
     if (kind == AnomalyKind::kHalfTransaction) {
         return "of " + with_noun(transactions_in(run.history), "transaction");
     }
+    if (kind == AnomalyKind::kLostCommit || kind == AnomalyKind::kPhantomCommit)
+        return "in " + with_noun(verdict.checked_positions, "checked position");
     if (kind == AnomalyKind::kReplicaDivergence) {
         return "in " + with_noun(run.history.header.topics, "partition");
     }
@@ -92,6 +95,8 @@ std::string anomaly_cell(const ProofRun& run, AnomalyKind kind) {
 // Returns false if the workload cannot have the anomaly, so that a tick would mean nothing.
 bool can_occur(const ProofRun& run, AnomalyKind kind) {
     if (run.judgement.verdict[kind].count > 0) return true;
+    // The table of promises says whether the later kinds were checked.
+    if (static_cast<std::size_t>(kind) >= kShareAnomalyKinds) return false;
     if (kind == AnomalyKind::kOpenVisible || kind == AnomalyKind::kHalfTransaction) {
         return std::ranges::any_of(run.history.appends, &AppendOp::ending_ns);
     }
@@ -159,12 +164,14 @@ std::string checks_table(const PageRuns& runs) {
         if (!availability || !availability->values.at(key.measure).limit) continue;
         add_row(key.key, key.title, [&](const ProofRun& run) { return limit_cell(run, key); });
     }
-    for (std::size_t i = 0; i < kShareAnomalyKinds; ++i) {
+    for (std::size_t i = 0; i < kAllAnomalyKinds; ++i) {
         const auto kind = static_cast<AnomalyKind>(i);
         if (std::ranges::none_of(runs, [&](const ProofRun* run) { return can_occur(*run, kind); }))
             continue;
         add_row(anomaly_name(kind), anomaly_meaning(kind), [&](const ProofRun& run) {
-            return can_occur(run, kind) ? anomaly_cell(run, kind) : "<td>does not apply</td>";
+            if (can_occur(run, kind)) return anomaly_cell(run, kind);
+            return std::string(i < kShareAnomalyKinds ? "<td>does not apply</td>"
+                                                      : "<td>none found</td>");
         });
     }
     if (std::ranges::any_of(runs,
@@ -176,6 +183,28 @@ std::string checks_table(const PageRuns& runs) {
                 [](const ProofRun& run) { return longest_cell(run, &FaultFigures::recovered_ns); });
     }
     return html + "</table></div>\n";
+}
+
+// Returns a table that says which promises were checked for each system, or "" for an older bundle.
+std::string promises_table(const PageRuns& runs) {
+    std::string head = "<tr><th>Promise</th>";
+    std::vector<std::string> rows;
+    for (const ProofRun* run : runs) {
+        head += fmt::format("<th>{}, durability class {}</th>", escape_xml(run->system),
+                            durability_name(run->history.header.durability));
+        const auto promises = checked_promises(run->history, run->judgement.verdict);
+        for (std::size_t i = 0; i < promises.size(); ++i) {
+            if (i == rows.size())
+                rows.push_back(fmt::format("<tr><td><b>{}</b></td>", promises[i].title));
+            rows[i] += fmt::format("<td>{}<small>{}</small></td>",
+                                   promises[i].is_checked ? "checked" : "<i>not checked</i>",
+                                   escape_xml(promises[i].detail));
+        }
+    }
+    if (rows.empty()) return "";
+    return fmt::format(
+        "<div class=\"r-box\"><table class=\"r-table\">\n{}</tr>\n{}</tr>\n</table></div>\n", head,
+        fmt::join(rows, "</tr>\n"));
 }
 
 std::string problem_line(Severity severity, const std::string& text) {
@@ -241,6 +270,8 @@ std::string render_run_page(const ProofResult& result) {
         if (!run->error.empty())
             body += problem_line(Severity::kUnproven, run->system + ": " + run->error);
         if (!is_judged(*run)) continue;
+        for (const std::string& error : reopen_errors(*run))
+            body += problem_line(Severity::kViolation, error);
         body += availability_figure(*run);
         body += captioned(runs.size() > 1 ? headline_of(*run).sentence : "Every record over time",
                           "Records per second, by the time they were acknowledged or failed. "
@@ -253,7 +284,7 @@ std::string render_run_page(const ProofResult& result) {
         body += problem_line(Severity::kUnproven, "Skipped " + skipped);
     }
     std::erase_if(runs, [](const ProofRun* run) { return !is_judged(*run); });
-    if (!runs.empty()) body += checks_table(runs);
+    if (!runs.empty()) body += checks_table(runs) + promises_table(runs);
     for (const ProofRun* run : runs) body += curve_figures(*run);
     for (const ProofRun* run : runs) body += system_details(*run);
     body += fmt::format(

@@ -34,6 +34,9 @@ std::uint64_t worker_timeout_ms(const ResilienceScenario& scenario, const System
     // The final read through each node can time out, and so can the consumers.
     total_ns += (nodes + 1) * SettingsReader(system.settings).duration_ns("client_timeout", 0);
     std::uint64_t starts = nodes + 1;  // Creating the topics has the same timeout as a start.
+    // After the final crash, the nodes start again, and the records and the offsets are read back.
+    starts += nodes;
+    total_ns += (scenario.load.is_read_process_write ? 3U : 2U) * write_timeout_ns(scenario.check);
     std::uint64_t last_due_ns = 0;
     for (const DueFault& due : due_faults(scenario)) {
         const FaultPlan& plan = *due.plan;

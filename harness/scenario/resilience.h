@@ -166,6 +166,9 @@ struct ResilienceLoad : Workload {
     std::uint64_t retention_ns = 0;  // The topics' retention.ms.  0 means that no record expires.
     ChurnPlan churn = {};
     bool has_share_groups = false;  // The groups are share groups instead of consumer groups.
+    // Each group copies the records to output topics, and commits its offsets in those
+    // transactions.
+    bool is_read_process_write = false;
 
     // Returns the number of partitions of all topics together.
     std::uint32_t partition_count() const { return topics * stream.partitions; }
@@ -195,6 +198,10 @@ struct SystemAnomalies {
     std::vector<std::string> allow = {};
 };
 
+// The crash that ends a run.  kAuto is the strongest one that the durability class must survive.
+enum class FinalCrashKind { kAuto, kNone, kKill, kPowerLoss };
+std::string_view final_crash_name(FinalCrashKind kind);
+
 struct ResilienceCheck {
     // Anomalies (their names) that no system can avoid here: must be found, and no others.
     std::vector<std::string> expect = {};
@@ -223,6 +230,7 @@ struct ResilienceCheck {
     // A consumer's read that ends before an already acknowledged record is the anomaly stale-read.
     bool linearizable_reads = false;
     std::optional<AvailabilityLimits> availability = {};
+    FinalCrashKind final_crash = FinalCrashKind::kAuto;
 };
 
 // Returns the check with the anomalies that are expected of and allowed for one system.

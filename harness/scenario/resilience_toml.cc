@@ -76,10 +76,30 @@ constexpr std::array kNetworks = {NetworkKind::kNone, NetworkKind::kNamespaces, 
                                   NetworkKind::kAuto};
 constexpr std::array<std::string_view, 2> kDirections = {"in", "out"};
 constexpr std::uint64_t kLeastBytesPerS = 1'000;
-constexpr std::array<std::string_view, 15> kAnomalies = {
-    "lost-write", "duplicate", "nonmonotonic-poll",    "corrupt",    "phantom",
-    "G1a",        "poll-skip", "inconsistent-offsets", "unseen",     "replica-divergence",
-    "stale-read", "G1b",       "half-transaction",     "redelivery", "unfinished"};
+constexpr std::array<std::string_view, 22> kAnomalies = {"lost-write",
+                                                         "duplicate",
+                                                         "nonmonotonic-poll",
+                                                         "corrupt",
+                                                         "phantom",
+                                                         "G1a",
+                                                         "poll-skip",
+                                                         "inconsistent-offsets",
+                                                         "unseen",
+                                                         "replica-divergence",
+                                                         "stale-read",
+                                                         "G1b",
+                                                         "half-transaction",
+                                                         "redelivery",
+                                                         "unfinished",
+                                                         "wrong-key",
+                                                         "wrong-header",
+                                                         "wrong-timestamp",
+                                                         "lost-commit",
+                                                         "phantom-commit",
+                                                         "lost-output",
+                                                         "duplicate-output"};
+constexpr std::array kFinalCrashes = {FinalCrashKind::kAuto, FinalCrashKind::kNone,
+                                      FinalCrashKind::kKill, FinalCrashKind::kPowerLoss};
 constexpr std::array<std::string_view, 4> kKinds = {"measure", "resilience", "suite", "driver"};
 
 constexpr std::uint64_t kMostTopics = 1'000;
@@ -108,6 +128,12 @@ void read_load_groups(TomlTable& table, ResilienceLoad& load) {
     load.has_share_groups = table.flag("share_groups", load.has_share_groups);
     if (load.has_share_groups && load.readers == 0)
         table.problem("share_groups", "needs groups (the number of share groups)");
+    load.is_read_process_write = table.flag("read_process_write", false);
+    if (load.is_read_process_write && (load.readers == 0 || load.stream.transaction == 0)) {
+        table.problem(
+            "read_process_write",
+            "needs a consumer group and transactions: set groups = 1 and transaction = 10");
+    }
     load.stream.rebalance_every_ns =
         table.duration_ns("rebalance_every", load.stream.rebalance_every_ns);
     if (load.readers > 0 && load.stream.consumers == 0) {
@@ -280,6 +306,8 @@ void read_check(const toml::table* node, ResilienceCheck& check, Problems& probl
     check.may_refuse = table.flag("may_refuse", check.may_refuse);
     check.linearizable_reads = table.flag("linearizable_reads", check.linearizable_reads);
     check.timeout_multiplier = table.count("timeout_multiplier", 1, 1, 100);
+    check.final_crash =
+        enumerator(table, "final_crash", check.final_crash, kFinalCrashes, final_crash_name);
     check.first_ack_within_ns = check.timeout_multiplier * table.duration_ns("first_ack_within", 0);
     check.recovered_within_ns = check.timeout_multiplier * table.duration_ns("recovered_within", 0);
     check.recovery_timeout_ns = table.duration_ns("recovery_timeout", check.recovery_timeout_ns);
@@ -335,6 +363,13 @@ ResilienceScenario read_resilience(const toml::table& root, const std::string& p
     read_expected_limits(table.table("check"), scenario, problems);
     read_sampling(table, scenario);
     table.finish();
+    const ResilienceLoad& load = scenario.load;
+    if (load.is_read_process_write &&
+        (load.has_share_groups || load.needs_transient_clients() || scenario.check.availability)) {
+        table.problem("load",
+                      "read_process_write cannot be combined with share_groups, retention, [churn] "
+                      "or [availability]");
+    }
     const std::string& of = scenario.check.expect_of;
     if (!of.empty() &&
         std::ranges::find(scenario.systems, of, &SystemSpec::name) == scenario.systems.end()) {
@@ -359,6 +394,16 @@ std::string_view network_name(NetworkKind kind) {
 
 std::vector<FaultKind> all_fault_kinds() {
     return {kFaultKinds.begin(), kFaultKinds.end()};
+}
+
+std::string_view final_crash_name(FinalCrashKind kind) {
+    switch (kind) {
+        case FinalCrashKind::kAuto: return "auto";
+        case FinalCrashKind::kNone: return "none";
+        case FinalCrashKind::kKill: return "kill";
+        case FinalCrashKind::kPowerLoss: return "power-loss";
+    }
+    return "unknown";
 }
 
 std::string_view fault_name(FaultKind kind) {

@@ -39,6 +39,8 @@ Result<std::string> scenario_without_faults(const ProofTask& task, const SystemS
         if (const auto timeout = (*given)[key_as_written(*given, "recovery_timeout")])
             kept.insert("recovery_timeout", timeout);
     }
+    if (check.final_crash != FinalCrashKind::kAuto)
+        kept.insert("final_crash", std::string(final_crash_name(check.final_crash)));
     if (check.linearizable_reads) kept.insert("linearizable_reads", true);
     // In the file, may_refuse concerns the original faults.  As an override, it concerns the new
     // ones.

@@ -58,6 +58,10 @@ public:
     Result<std::vector<std::int64_t>> end_offsets(const TopicSet&) override {
         return unsupported();
     }
+    Result<std::vector<std::int64_t>> committed_offsets(const TopicSet&, const std::string&,
+                                                        std::uint64_t) override {
+        return unsupported();
+    }
     Result<std::unique_ptr<Producer>> producer(const TopicSet&, TopicRange) override {
         return unsupported();
     }

@@ -55,7 +55,7 @@ public final class ClientHost {
         if (type == 'P') {
             new HostedProducer(link, topics).run(properties);
         } else {
-            new HostedConsumer(link, topics, properties, type == 'G').run();
+            new HostedConsumer(link, topics, properties, type != 'C', type == 'W').run();
         }
     }
 

@@ -1,12 +1,16 @@
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Queue;
+import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import org.apache.kafka.clients.consumer.ConsumerGroupMetadata;
 import org.apache.kafka.clients.consumer.ConsumerInterceptor;
 import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
@@ -15,6 +19,7 @@ import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.header.Header;
+import org.apache.kafka.common.record.TimestampType;
 import org.apache.kafka.common.serialization.ByteBufferDeserializer;
 
 /** Polls a KafkaConsumer at the harness's request, and reports records and rebalances. */
@@ -43,10 +48,15 @@ final class HostedConsumer implements ConsumerRebalanceListener {
         public void close() {}
     }
 
+    /** The group metadata of each consumer at its last poll, by the consumer's token. */
+    static final Map<String, ConsumerGroupMetadata> GROUP_METADATA = new ConcurrentHashMap<>();
+
     private static final String OWNER_PROPERTY = "walrus.hosted.consumer";
 
     private final Link link;
     private final boolean sendsDetails;
+    private final boolean commitsInTransactions;
+    private final String token = UUID.randomUUID().toString();
     private final Map<String, Integer> topicIndexes = new HashMap<>();
     private final KafkaConsumer<ByteBuffer, ByteBuffer> consumer;
     private final Link.Frame events = new Link.Frame();
@@ -58,15 +68,18 @@ final class HostedConsumer implements ConsumerRebalanceListener {
     private boolean isPaused;
 
     HostedConsumer(
-            Link link, List<String> topics, Map<String, Object> properties, boolean sendsDetails) {
+            Link link, List<String> topics, Map<String, Object> properties, boolean sendsDetails,
+            boolean commitsInTransactions) {
         this.link = link;
         this.sendsDetails = sendsDetails;
+        this.commitsInTransactions = commitsInTransactions;
         if (sendsDetails) {
             properties.put("interceptor.classes", CommitReporter.class.getName());
             properties.put(OWNER_PROPERTY, this);
         }
         topics.forEach(topic -> topicIndexes.put(topic, topicIndexes.size()));
-        commitsManually = "false".equals(properties.get("enable.auto.commit"));
+        commitsManually =
+                !commitsInTransactions && "false".equals(properties.get("enable.auto.commit"));
         consumer = new KafkaConsumer<>(
                 properties, new ByteBufferDeserializer(), new ByteBufferDeserializer());
     }
@@ -80,15 +93,22 @@ final class HostedConsumer implements ConsumerRebalanceListener {
                 Duration timeout = Duration.ofMillis(request.getInt());
                 setPaused(request.getInt() != 0);
                 poll(timeout);
-                reportCommits();
+                reportCommits(events);
                 link.send(events);
             }
+        } catch (IOException closed) {
+            // Closing the consumer has committed its offsets once more.
+            Link.Frame last = new Link.Frame();
+            reportCommits(last);
+            link.send(last);
+        } finally {
+            GROUP_METADATA.remove(token);
         }
     }
 
-    private void reportCommits() {
+    private void reportCommits(Link.Frame frame) {
         while (!commits.isEmpty()) {
-            commits.remove().forEach((partition, committed) -> events.type('O')
+            commits.remove().forEach((partition, committed) -> frame.type('O')
                     .int32(topicIndexes.get(partition.topic()))
                     .int32(partition.partition())
                     .int64(committed.offset()));
@@ -106,6 +126,9 @@ final class HostedConsumer implements ConsumerRebalanceListener {
 
     private void poll(Duration timeout) {
         ConsumerRecords<ByteBuffer, ByteBuffer> records = consumer.poll(timeout);
+        if (commitsInTransactions) {
+            GROUP_METADATA.put(token, consumer.groupMetadata());
+        }
         for (ConsumerRecord<ByteBuffer, ByteBuffer> record : records) {
             Header stamp = record.headers().lastHeader(ClientHost.STAMP_HEADER);
             events.type('R')
@@ -117,6 +140,9 @@ final class HostedConsumer implements ConsumerRebalanceListener {
                     .bytes(stamp == null || stamp.value() == null ? new byte[0] : stamp.value());
             if (sendsDetails) {
                 events.bytes(record.value() == null ? ByteBuffer.allocate(0) : record.value());
+                events.bytes(record.key() == null ? ByteBuffer.allocate(0) : record.key());
+                events.int32(record.timestampType() == TimestampType.LOG_APPEND_TIME ? 1 : 0)
+                        .int64(record.timestamp());
             }
         }
         hasUncommitted |= !records.isEmpty();
@@ -145,6 +171,10 @@ final class HostedConsumer implements ConsumerRebalanceListener {
     public void onPartitionsAssigned(Collection<TopicPartition> added) {
         if (isPaused) {
             consumer.pause(added);
+        }
+        reportCommits(events);
+        if (commitsInTransactions) {
+            events.type('M').bytes(token.getBytes(StandardCharsets.UTF_8));
         }
         Collection<TopicPartition> all = consumer.assignment();
         events.type('A').int32(all.size());

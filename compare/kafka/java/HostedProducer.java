@@ -1,12 +1,16 @@
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import org.apache.kafka.clients.consumer.ConsumerGroupMetadata;
+import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.clients.producer.RecordMetadata;
 import org.apache.kafka.common.KafkaException;
+import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.RecordTooLargeException;
 import org.apache.kafka.common.errors.TimeoutException;
 import org.apache.kafka.common.errors.TopicAuthorizationException;
@@ -52,6 +56,8 @@ final class HostedProducer {
                     byte type = records.get();
                     if (type == 'S') {
                         produce(producer, records);
+                    } else if (type == 'O') {
+                        sendOffsets(producer, records);
                     } else if (type == 'B') {
                         producer.beginTransaction();
                     } else {
@@ -70,10 +76,11 @@ final class HostedProducer {
         long id = message.getLong();
         String topic = topics.get(message.getInt());
         int partition = message.getInt();
+        long timestamp = message.getLong();
         byte[] key = Link.bytes(message);
         ProducerRecord<byte[], byte[]> record = new ProducerRecord<>(
-                topic, partition < 0 ? null : partition, key.length == 0 ? null : key,
-                Link.bytes(message));
+                topic, partition < 0 ? null : partition, timestamp == 0 ? null : timestamp,
+                key.length == 0 ? null : key, Link.bytes(message));
         byte[] stamp = Link.bytes(message);
         if (stamp.length > 0) {
             record.headers().add(ClientHost.STAMP_HEADER, stamp);
@@ -97,6 +104,16 @@ final class HostedProducer {
             }
             report(id, null, error);
         }
+    }
+
+    private void sendOffsets(KafkaProducer<?, ?> producer, ByteBuffer message) {
+        ConsumerGroupMetadata group = HostedConsumer.GROUP_METADATA.get(Link.text(message));
+        Map<TopicPartition, OffsetAndMetadata> offsets = new HashMap<>();
+        for (int left = message.getInt(); left > 0; left--) {
+            offsets.put(new TopicPartition(topics.get(message.getInt()), message.getInt()),
+                    new OffsetAndMetadata(message.getLong()));
+        }
+        producer.sendOffsetsToTransaction(offsets, group);
     }
 
     /** Returns why the commit failed, or null. Throws if the transaction cannot be aborted. */

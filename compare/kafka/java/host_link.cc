@@ -75,10 +75,10 @@ void HostLink::disconnect() {
     ::shutdown(socket_.get(), SHUT_RDWR);
 }
 
-void HostLink::close_client(int timeout_ms) {
+bool HostLink::close_client(int timeout_ms) {
     ::shutdown(socket_.get(), SHUT_WR);
     pollfd closed{.fd = socket_.get(), .events = POLLRDHUP, .revents = 0};
-    ::poll(&closed, 1, timeout_ms);
+    return ::poll(&closed, 1, timeout_ms) > 0;
 }
 
 pid_t HostLink::host_pid() const {

@@ -76,7 +76,8 @@ public:
     // Ends the connection, and so makes a waiting call fail.  Any thread may call it.
     void disconnect();
     // Tells the host to close the client, and waits up to `timeout_ms` until it has done so.
-    void close_client(int timeout_ms);
+    // Returns true if the host has closed the connection, so that receive() cannot block.
+    bool close_client(int timeout_ms);
     pid_t host_pid() const;
 
 private:

@@ -18,6 +18,14 @@ from kafka_workload_test import HarnessCase
 HERE = Path(__file__).resolve().parent
 JARS = sorted((HERE.parents[2] / "build/kafka/libs").glob("*.jar"))
 LOAD = ["--client-library", "java", "--rate", "500", "--duration", "3s", "--warmup", "1s"]
+PROCESSING = """
+name = "s"
+kind = "resilience"
+system = [{ name = "a", driver = "walrusd", settings = { warm_up = "0s", client_library = "java" }}]
+load = { keys = 9, groups = 1, transaction = 50, read_process_write = true, settle = "120s" }
+phases = { steady = "100ms", fault = "0s", healed = "1s" }
+fault = [{ kind = "pause", after_acks = 500 }]
+"""
 FAULTS = """
 name = "s"
 kind = "resilience"
@@ -103,6 +111,13 @@ class OnStartedBrokers(HarnessCase):
             for name in ("write_gap_ns", "read_gap_ns", "commit_gap_ns"):
                 self.assertGreater(run["availability"]["measures"][name]["value"], 0.5e9)
             self.assertGreater(run["recovery"]["phases"][2]["appends"], 1000)
+
+    def test_offsets_are_committed_in_transactions(self) -> None:
+        scenario, bundle = self.write("s.toml", PROCESSING), self.work / "processing"
+        subprocess.run([sys.argv[1], "run", "--out", bundle, scenario], check=True)
+        promises = json.loads((bundle / "result.json").read_text())["runs"][0]["promises"]
+        for name in ("keys", "headers", "timestamps", "committed_offsets", "exactly_once"):
+            self.assertTrue(promises[name]["checked"], promises)
 
     def test_a_workload_without_partitions_is_not_run_with_another_library(self):
         output = self.run_row('warm_up = "0s"', 'workload = { duration = "1s" }', code=1)

@@ -61,6 +61,7 @@ public:
         const std::uint32_t topic = record.partition / partitions_;
         queued_.type('S').int64(next_id_).int32(topic - first_topic_);
         queued_.int32(record.uses_partitioner ? UINT32_MAX : record.partition % partitions_);
+        queued_.int64(static_cast<std::uint64_t>(record.timestamp_ms));
         queued_.text(as_text(record.key)).text(as_text(record.value)).text(as_text(record.stamp));
         pending_.emplace(next_id_++, Pending{&completion, topic});
         transmit();
@@ -81,6 +82,18 @@ public:
     Status begin_transaction() override {
         const std::lock_guard lock(mutex_);
         queued_.type('B');
+        return failure_;
+    }
+
+    Status send_offsets(const harness::PartitionOffsets& offsets,
+                        std::string_view group_metadata) override {
+        const std::lock_guard lock(mutex_);
+        queued_.type('O').text(group_metadata).int32(offsets.size());
+        for (const auto& [number, offset] : offsets) {
+            queued_.int32(number / partitions_ - first_topic_).int32(number % partitions_);
+            queued_.int64(static_cast<std::uint64_t>(offset));
+        }
+        transmit();
         return failure_;
     }
 
@@ -183,7 +196,9 @@ public:
     ~JavaConsumer() override {
         constexpr int kCloseTimeoutMs = 3'000;
         listener_.revoked();
-        link_.close_client(kCloseTimeoutMs);
+        if (!link_.close_client(kCloseTimeoutMs)) return;
+        auto fields = link_.receive();
+        while (fields && fields->type() == 'O') report_commit(*fields);
     }
 
     Status poll(std::uint32_t timeout_ms) override {
@@ -196,6 +211,7 @@ public:
             if (type == 'R') report_record(*fields);
             if (type == 'A') report_assignment(*fields);
             if (type == 'O') report_commit(*fields);
+            if (type == 'M') listener_.joined(fields->text());
             if (type == 'V') listener_.revoked();
         }
         return {};
@@ -221,7 +237,13 @@ private:
         record.offset = fields.int64();
         record.omitted_bytes = fields.int32();
         record.stamp = as_bytes(fields.text());
-        if (listener_.needs_details()) record.value = as_bytes(fields.text());
+        if (listener_.needs_details()) {
+            record.value = as_bytes(fields.text());
+            record.key = as_bytes(fields.text());
+            record.timestamp_type = fields.int32() == 0 ? harness::TimestampType::kCreateTime
+                                                        : harness::TimestampType::kLogAppendTime;
+            record.timestamp_ms = fields.int64();
+        }
         if (partition) listener_.received(record);
     }
 
@@ -261,8 +283,10 @@ Result<std::unique_ptr<harness::Producer>> make_java_producer(const std::string&
 Result<std::unique_ptr<harness::GroupConsumer>> make_java_consumer(
     const std::string& socket, const harness::Settings& properties, const harness::TopicSet& topics,
     harness::TopicRange range, harness::ConsumerListener& listener) {
-    auto link =
-        open_java_client(listener.needs_details() ? 'G' : 'C', socket, properties, topics, range);
+    const char type = listener.commits_in_transactions() ? 'W'
+                      : listener.needs_details()         ? 'G'
+                                                         : 'C';
+    auto link = open_java_client(type, socket, properties, topics, range);
     if (!link) return std::move(link).error();
     return std::unique_ptr<harness::GroupConsumer>(
         std::make_unique<JavaConsumer>(std::move(*link), range.begin, topics.partitions, listener));

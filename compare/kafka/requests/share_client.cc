@@ -7,6 +7,7 @@
 
 #include "compare/kafka/kafka_server.h"
 #include "compare/kafka/requests/cluster_client.h"
+#include "compare/kafka/streams/topic_handles.h"
 #include "walrus/protocol/kafka/cluster_messages.h"
 #include "walrus/protocol/kafka/config_messages.h"
 #include "walrus/protocol/kafka/share_fetch_messages.h"
@@ -17,6 +18,22 @@ namespace walrus::compare {
 namespace {
 
 using harness::AcceptOutcome;
+
+harness::IncomingRecord shared_record(const records::Record& record, std::uint32_t partition,
+                                      bool is_log_append_time) {
+    Bytes stamp;
+    for (const records::RecordHeader& header : record.headers) {
+        if (header.key == kStampHeader) stamp = header.value.value_or(Bytes{});
+    }
+    return {.partition = partition,
+            .offset = record.offset,
+            .key = record.key.value_or(Bytes{}),
+            .value = record.value.value_or(Bytes{}),
+            .stamp = stamp,
+            .timestamp_type = is_log_append_time ? harness::TimestampType::kLogAppendTime
+                                                 : harness::TimestampType::kCreateTime,
+            .timestamp_ms = record.timestamp_ms};
+}
 
 constexpr std::int16_t kShareFetchVersion = 2;  // It is also that of ShareAcknowledge.
 constexpr std::int32_t kLeavesShareGroup = -1;
@@ -358,10 +375,7 @@ private:
                 const auto found = acquired.find(record.offset);
                 if (found == acquired.end()) continue;
                 found->second.has_record = true;
-                listener_.received({.partition = partition,
-                                    .offset = record.offset,
-                                    .key = record.key.value_or(Bytes{}),
-                                    .value = record.value.value_or(Bytes{})});
+                listener_.received(shared_record(record, partition, batch->has_append_time()));
             }
         }
         return {};

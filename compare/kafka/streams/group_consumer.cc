@@ -1,5 +1,6 @@
 #include <chrono>
 #include <future>
+#include <mutex>
 #include <optional>
 #include <string_view>
 #include <thread>
@@ -30,22 +31,35 @@ bool ends_consumer(rd_kafka_resp_err_t code) {
     }
 }
 
+// The receiver of commit outcomes.  The last commit happens on the thread that closes the consumer.
+struct CommitListener {
+    std::mutex mutex{};
+    harness::ConsumerListener* listener = nullptr;
+};
+
 class KafkaGroupConsumer final : public harness::GroupConsumer {
 public:
-    explicit KafkaGroupConsumer(harness::ConsumerListener& listener) : listener_(&listener) {}
+    explicit KafkaGroupConsumer(harness::ConsumerListener& listener) : listener_(&listener) {
+        if (listener.needs_details()) commits_->listener = &listener;
+    }
 
     ~KafkaGroupConsumer() override {
         if (client_ != nullptr) rd_kafka_consumer_close(client_.get());
     }
 
-    // Tells the listener that the assignment has ended, and never calls it again.
-    void release_listener() { std::exchange(listener_, nullptr)->revoked(); }
+    // Tells the listener that the assignment has ended.  It then gets only the outcomes of commits,
+    // until it is removed from the returned object.
+    std::shared_ptr<CommitListener> release_listener() {
+        std::exchange(listener_, nullptr)->revoked();
+        return commits_;
+    }
 
     Status open(const harness::Settings& properties, const harness::TopicSet& topics,
                 harness::TopicRange range) {
         client::RdConf conf(rd_kafka_conf_new());
         const auto auto_commit = properties.find("enable.auto.commit");
-        commits_manually_ = auto_commit != properties.end() && auto_commit->second == "false";
+        commits_manually_ = auto_commit != properties.end() && auto_commit->second == "false" &&
+                            !listener_->commits_in_transactions();
         rd_kafka_conf_set_opaque(conf.get(), this);
         rd_kafka_conf_set_rebalance_cb(conf.get(), &on_rebalance);
         rd_kafka_conf_set_offset_commit_cb(conf.get(), &on_commit);
@@ -142,6 +156,7 @@ private:
             const auto number = topics_->number(topic.get(), all->elems[i].partition);
             if (number) numbers.push_back(*number);
         }
+        if (listener_->commits_in_transactions()) report_group_metadata();
         listener_->assigned(numbers);
     }
 
@@ -156,22 +171,42 @@ private:
                           rd_kafka_topic_partition_list_t* offsets, void* opaque) {
         auto& consumer = *static_cast<KafkaGroupConsumer*>(opaque);
         consumer.is_committing_ = false;
-        if (code == RD_KAFKA_RESP_ERR_NO_ERROR && offsets != nullptr)
-            consumer.report_commit(*offsets);
+        if (offsets != nullptr) consumer.report_commit(*offsets, code);
     }
 
-    void report_commit(const rd_kafka_topic_partition_list_t& offsets) {
-        if (listener_ == nullptr || !listener_->needs_details()) return;
+    // The metadata is taken at the assignment.  librdkafka later clears the id and the generation
+    // of an evicted member, and the broker would not fence a commit without them.
+    void report_group_metadata() {
+        rd_kafka_consumer_group_metadata_t* group = rd_kafka_consumer_group_metadata(client_.get());
+        if (group == nullptr) return;
+        void* bytes = nullptr;
+        std::size_t size = 0;
+        const client::RdError error(rd_kafka_consumer_group_metadata_write(group, &bytes, &size));
+        rd_kafka_consumer_group_metadata_destroy(group);
+        if (error != nullptr) return;
+        listener_->joined({static_cast<const char*>(bytes), size});
+        rd_kafka_mem_free(nullptr, bytes);
+    }
+
+    void report_commit(const rd_kafka_topic_partition_list_t& offsets, rd_kafka_resp_err_t code) {
+        const std::lock_guard lock(commits_->mutex);
+        if (commits_->listener == nullptr) return;
         for (int i = 0; i < offsets.cnt; ++i) {
             const rd_kafka_topic_partition_t& entry = offsets.elems[i];
-            if (entry.err != RD_KAFKA_RESP_ERR_NO_ERROR || entry.offset < 0) continue;
+            if (entry.offset < 0) continue;
             const RdTopic topic(rd_kafka_topic_new(client_.get(), entry.topic, nullptr));
             const auto number = topics_->number(topic.get(), entry.partition);
-            if (number) listener_->committed(*number, entry.offset);
+            if (!number) continue;
+            if (code == RD_KAFKA_RESP_ERR_NO_ERROR && entry.err == RD_KAFKA_RESP_ERR_NO_ERROR) {
+                commits_->listener->committed(*number, entry.offset);
+            } else {
+                commits_->listener->commit_failed(*number, entry.offset);
+            }
         }
     }
 
     harness::ConsumerListener* listener_;
+    std::shared_ptr<CommitListener> commits_ = std::make_shared<CommitListener>();
     RdHandle client_;
     std::optional<TopicHandles> topics_;
     std::string group_;
@@ -190,12 +225,14 @@ public:
 
     ~ConsumerWithCloseTimeout() override {
         constexpr std::chrono::seconds kCloseTimeout{3};
-        consumer_->release_listener();
+        const auto commits = consumer_->release_listener();
         std::packaged_task<void()> close(
             [consumer = std::move(consumer_)]() mutable { consumer.reset(); });
         const std::future<void> closed = close.get_future();
         std::thread(std::move(close)).detach();
         closed.wait_for(kCloseTimeout);
+        const std::lock_guard lock(commits->mutex);
+        commits->listener = nullptr;
     }
 
     Status poll(std::uint32_t timeout_ms) override { return consumer_->poll(timeout_ms); }

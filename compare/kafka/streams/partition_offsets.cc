@@ -76,6 +76,27 @@ Result<Offsets> query_end_offsets(const harness::Settings& properties, const Top
     return list_offsets(**client, topics, RD_KAFKA_OFFSET_END);
 }
 
+Result<Offsets> query_committed_offsets(harness::Settings properties, const TopicSet& topics,
+                                        const std::string& group, std::uint64_t timeout_ns) {
+    properties["group.id"] = group;
+    const auto client = make_rd_handle(RD_KAFKA_CONSUMER, properties);
+    if (!client) return client.error();
+    Offsets offsets(topics.partition_count());
+    rd_kafka_resp_err_t code = RD_KAFKA_RESP_ERR_NO_ERROR;
+    wait_until(timeout_ns, [&] {
+        const client::RdPartitions list = partition_list(topics, offsets);
+        code = rd_kafka_committed(client->get(), list.get(), kListOffsetsMs);
+        for (std::size_t i = 0; i < offsets.size() && code == RD_KAFKA_RESP_ERR_NO_ERROR; ++i) {
+            const rd_kafka_topic_partition_t& entry = list->elems[i];
+            offsets[i] = std::max<std::int64_t>(-1, entry.offset);
+            code = entry.err;
+        }
+        return code == RD_KAFKA_RESP_ERR_NO_ERROR;
+    });
+    if (code == RD_KAFKA_RESP_ERR_NO_ERROR) return offsets;
+    return rd_error(code, "fetch the committed offsets of consumer group " + group);
+}
+
 Status commit_start_offsets(harness::Settings properties, const TopicSet& topics,
                             const std::string& group) {
     properties["group.id"] = group;

@@ -20,6 +20,12 @@ Result<std::unique_ptr<harness::GroupConsumer>> make_group_consumer(
 Result<std::vector<std::int64_t>> query_end_offsets(const harness::Settings& properties,
                                                     const harness::TopicSet& topics);
 
+// Implements harness::Streams::committed_offsets().
+Result<std::vector<std::int64_t>> query_committed_offsets(harness::Settings properties,
+                                                          const harness::TopicSet& topics,
+                                                          const std::string& group,
+                                                          std::uint64_t timeout_ns);
+
 // Commits the start offsets for the empty group `group`.
 Status commit_start_offsets(harness::Settings properties, const harness::TopicSet& topics,
                             const std::string& group);

@@ -23,12 +23,22 @@ std::optional<harness::IncomingRecord> TopicHandles::record(
     const rd_kafka_message_t& message) const {
     const auto partition = number(message.rkt, message.partition);
     if (!partition) return std::nullopt;
-    return harness::IncomingRecord{
-        .partition = *partition,
-        .offset = message.offset,
-        .key = {static_cast<const std::byte*>(message.key), message.key_len},
-        .value = {static_cast<const std::byte*>(message.payload), message.len},
-        .stamp = stamp_of(message)};
+    return incoming_record(message, *partition);
+}
+
+harness::IncomingRecord incoming_record(const rd_kafka_message_t& message,
+                                        std::uint32_t partition) {
+    rd_kafka_timestamp_type_t type = RD_KAFKA_TIMESTAMP_NOT_AVAILABLE;
+    const std::int64_t timestamp_ms = rd_kafka_message_timestamp(&message, &type);
+    return {.partition = partition,
+            .offset = message.offset,
+            .key = {static_cast<const std::byte*>(message.key), message.key_len},
+            .value = {static_cast<const std::byte*>(message.payload), message.len},
+            .stamp = stamp_of(message),
+            .timestamp_type = type == RD_KAFKA_TIMESTAMP_LOG_APPEND_TIME
+                                  ? harness::TimestampType::kLogAppendTime
+                                  : harness::TimestampType::kCreateTime,
+            .timestamp_ms = timestamp_ms};
 }
 
 Bytes stamp_of(const rd_kafka_message_t& message) {

@@ -40,4 +40,7 @@ Bytes stamp_of(const rd_kafka_message_t& message);
 client::RdPartitions partition_list(const harness::TopicSet& topics,
                                     const std::vector<std::int64_t>& offsets);
 
+// Returns the fields of the message.  They are valid for as long as the message is.
+harness::IncomingRecord incoming_record(const rd_kafka_message_t& message, std::uint32_t partition);
+
 }  // namespace walrus::compare

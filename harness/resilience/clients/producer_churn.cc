@@ -57,7 +57,7 @@ void ProducerChurn::run_once(const std::stop_token& stop) {
 Status ProducerChurn::send_records(Producer& producer, std::deque<Send>& sends) {
     for (std::uint32_t i = 0; i < context_.load.churn.records; ++i) {
         const std::uint64_t now_ns = context_.clock.monotonic_ns();
-        const auto [sequence, record] = records_.next(now_ns);
+        const auto [sequence, record] = records_.next(now_ns, context_.clock.wall_ms());
         Send& send = sends.emplace_back(context_.clock);
         send.append = {.writer = writer_,
                        .sequence = sequence,

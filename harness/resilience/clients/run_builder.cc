@@ -1,13 +1,15 @@
 #include "harness/resilience/clients/run_builder.h"
 
+#include "harness/resilience/clients/field_checksums.h"
 #include "harness/workload/payload.h"
 
 namespace walrus::harness {
 
-void RunBuilder::add(std::uint64_t offset, Bytes record) {
+void RunBuilder::add(const IncomingRecord& record) {
+    const auto offset = static_cast<std::uint64_t>(record.offset);
     next_offset_ = offset + 1;
     RecordIdentity identity;
-    if (inspect_payload(record, identity) != PayloadState::kIntact) {
+    if (inspect_payload(record.value, identity) != PayloadState::kIntact) {
         poll_.damaged.push_back(offset);
         return;
     }
@@ -15,6 +17,7 @@ void RunBuilder::add(std::uint64_t offset, Bytes record) {
         poll_.foreign.push_back(offset);
         return;
     }
+    check_record_fields(record, poll_);
     if (!poll_.runs.empty()) {
         RecordRun& last = poll_.runs.back();
         const bool follows = last.writer == identity.writer &&

@@ -14,7 +14,10 @@ public:
     RunBuilder(std::uint64_t run_id, PollOp& poll) : run_id_(run_id), poll_(poll) {}
 
     // The next record that was read.
-    void add(std::uint64_t offset, Bytes record);
+    void add(const IncomingRecord& record);
+    void add(std::uint64_t offset, Bytes value) {
+        add({.offset = static_cast<std::int64_t>(offset), .value = value});
+    }
     bool empty() const {
         return poll_.runs.empty() && poll_.damaged.empty() && poll_.foreign.empty();
     }

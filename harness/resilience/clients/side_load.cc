@@ -30,8 +30,7 @@ void audit_partitions(const ChurnContext& context) {
         context.clients.read_committed(context.topics, [&](const IncomingRecord& record) {
             PollOp& poll = polls[record.partition];
             poll.end_ns = context.clock.monotonic_ns();
-            RunBuilder(context.run_id, poll)
-                .add(static_cast<std::uint64_t>(record.offset), record.value);
+            RunBuilder(context.run_id, poll).add(record);
         });
     const std::uint64_t end_ns = context.clock.monotonic_ns();
     for (std::uint32_t partition = 0; partition < polls.size(); ++partition) {

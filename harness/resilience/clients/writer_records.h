@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "harness/resilience/clients/field_checksums.h"
 #include "harness/streams/record_source.h"
 #include "harness/workload/payload.h"
 
@@ -26,13 +27,15 @@ public:
     WriterRecords(const WriterRecords&) = delete;
     WriterRecords& operator=(const WriterRecords&) = delete;
 
-    WriterRecord next(std::uint64_t due_ns);
+    // With a `timestamp_ms` other than 0, the record also gets the header of field_checksums.h.
+    WriterRecord next(std::uint64_t due_ns, std::uint64_t timestamp_ms = 0);
 
 private:
     const Workload workload_;
     RecordSource source_;
     RecordIdentity identity_;  // Of the next record.
     std::vector<std::byte> value_;
+    FieldChecksums header_{};
 };
 
 }  // namespace walrus::harness

@@ -56,7 +56,10 @@ public:
         const auto killed = SignalFault::inject();
         if (!killed) return killed;
         if (!tools_.record) return Error{Errc::kNotFound, "no record was acknowledged yet"};
-        const auto flipped = flip_bit_of_record(facts().data, *tools_.record);
+        // Searching through FUSE would lengthen the outage by seconds.
+        const std::string data =
+            tools_.disk == nullptr ? facts().data : tools_.disk->backing_path(facts().data);
+        const auto flipped = flip_bit_of_record(data, *tools_.record);
         if (!flipped) return flipped;
         return *killed + "; " + *flipped;
     }

@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "harness/driver/driver.h"
 #include "harness/driver/leadership.h"
 #include "harness/driver/share_group.h"
 #include "harness/resilience/history/power_cut.h"
@@ -22,6 +23,9 @@
 namespace walrus::harness {
 
 inline constexpr const char* kHistorySchema = "walrus.history/v1";
+
+// An entry of History::crashes has this text after the name of a node that could not restart.
+inline constexpr const char* kExitedInRecovery = " exited during recovery: ";
 
 // Records [sequence, sequence + count) of a writer, at [offset, offset + count) of a topic.
 struct RecordRun {
@@ -68,6 +72,14 @@ struct PollOp {
     std::uint32_t assignment = 0;  // The number of assignments that the member had received.
     // A periodic read of all retained records of the partition, from its log start offset.
     bool audit = false;
+    // The offsets of intact values whose other fields are not those that the writer sent.
+    std::vector<std::uint64_t> wrong_keys = {};
+    std::vector<std::uint64_t> wrong_headers = {};
+    std::vector<std::uint64_t> wrong_timestamps = {};
+    bool has_log_append_time = false;  // The broker sets the timestamps, so they were not checked.
+    // A read of a whole partition after the final crash.  With a `group`, it read that group's
+    // output for the partition.
+    bool read_back = false;
 };
 
 // A rebalance gave a member of a consumer group its partitions.
@@ -83,6 +95,22 @@ struct CommitOp {
     std::uint32_t group = 0;
     std::uint32_t topic = 0;
     std::uint64_t offset = 0;
+    std::uint64_t at_ns = 0;
+    std::uint32_t member = 0;
+    std::uint32_t assignment = 0;  // As in PollOp.
+};
+
+// The committed offsets of a consumer group, as its coordinator reported them at the end.
+struct StoredOffsets {
+    std::uint32_t group = 0;
+    std::uint64_t at_ns = 0;
+    std::vector<std::int64_t> offsets = {};  // By partition.  -1 means that there is none.
+};
+
+// The crash of all nodes that followed the final reads.
+struct FinalCrashRecord {
+    std::string kind = {};        // "power-loss", "kill" or "none".
+    std::string limitation = {};  // Why the crash was no power cut, or why there was none.
     std::uint64_t at_ns = 0;
 };
 
@@ -210,7 +238,7 @@ struct HistoryHeader {
     std::uint32_t churn_writers = 0;  // The last so many writers use short-lived producers.
     // A history is judged by the rules under which it was recorded, so that its bundle stays
     // verifiable.  README.md lists the differences.
-    std::uint32_t rules = 3;
+    std::uint32_t rules = 4;
     std::uint32_t nodes = 0;  // 0 if the harness did not start them, or in an earlier release.
     // The system's protocol does not promise that every node serves all acknowledged records.
     bool has_lagging_reads = false;
@@ -218,7 +246,12 @@ struct HistoryHeader {
     bool lacks_node_reads = false;
     // The delivery count at which a share group gives a record up.  0: they are consumer groups.
     std::uint32_t delivery_limit = 0;
+    Durability durability = Durability::kDisk;  // The class that the system claims.
+    bool has_record_fields = false;  // Records have a header and a timestamp, and can have a key.
+    bool is_read_process_write = false;
 
+    // Returns the number of the partition to which the group writes its output for partition 0.
+    std::uint32_t first_output(std::uint32_t group) const { return (group + 1) * topics; }
     bool has_share_groups() const { return delivery_limit > 0; }
     // Returns the number of consumers and groups that must each receive every record.
     std::uint32_t readers() const { return consumers + groups; }
@@ -240,6 +273,11 @@ struct History {
     std::vector<PollOp> audits = {};
     std::vector<AssignmentOp> assignments = {};
     std::vector<CommitOp> commits = {};
+    std::vector<CommitOp> failed_commits = {};  // The broker may have applied them.
+    std::vector<StoredOffsets> stored_offsets = {};
+    std::optional<FinalCrashRecord> final_crash = {};
+    std::vector<PollOp> read_backs = {};  // The reads after the final crash.
+    std::vector<PollOp> outputs = {};     // The reads of a read-process-write load's output.
     std::vector<AcceptOp> accepts = {};
     std::vector<ShareProgressOp> share_progress = {};
     std::vector<LeaderSample> leaders = {};

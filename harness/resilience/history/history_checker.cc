@@ -8,6 +8,8 @@
 #include <unordered_map>
 #include <unordered_set>
 
+#include "harness/resilience/history/commit_checker.h"
+#include "harness/resilience/history/output_checker.h"
 #include "harness/resilience/history/retention.h"
 #include "harness/resilience/history/share_checker.h"
 
@@ -44,6 +46,9 @@ struct TopicLog {
     // For each offset at which a consumer got an empty read, the time at which the last one began.
     std::map<std::uint64_t, std::uint64_t> empty_read_ns;
     bool read_to_end = false;
+    std::unordered_set<RecordId> recovered_ids;  // In a read after the final crash.
+    std::uint64_t read_back_ns = 0;  // When the last such read reached the end, if any did.
+    std::set<std::pair<AnomalyKind, std::uint64_t>> wrong_fields;  // Each offset counts once.
 };
 
 class HistoryJudge {
@@ -61,6 +66,7 @@ public:
     HistoryVerdict run() {
         for (const PollOp& poll : history_.polls) observe(poll);
         for (const PollOp& poll : history_.audits) observe(poll);
+        for (const PollOp& poll : history_.read_backs) observe(poll);
         for (const AppendOp& append : history_.appends) {
             if (append.outcome != Outcome::kAcknowledged || !append.offset) continue;
             observe_at(append.topic, *append.offset, make_id(append.writer, append.sequence));
@@ -72,6 +78,7 @@ public:
             for (const AppendOp* append : by_topic[topic]) {
                 check_loss(*append);
                 check_consumed(*append);
+                check_recovered(*append);
             }
             if (logs_[topic].read_to_end) {
                 verdict_.in_log += logs_[topic].final_ids.size();
@@ -85,6 +92,9 @@ public:
         for (std::uint32_t topic = 0; topic < logs_.size(); ++topic) check_empty_reads(topic);
         check_groups();
         check_transactions();
+        verdict_.in_log -= verdict_.lost_in_final_crash;
+        check_commits(history_, verdict_);
+        check_outputs(history_, verdict_);
         for (const ChurnOp& churn : history_.churn) {
             if (churn.lost > 0) note(AnomalyKind::kLostWrite, churn.lost, churn.error);
         }
@@ -162,7 +172,8 @@ private:
                 const AppendOp* const append = find_in(poll.topic, id);
                 if (append == nullptr) continue;
                 if (whole) log.final_ids.insert(id);
-                if (!poll.final_read && append->outcome == Outcome::kUnknown)
+                if (poll.read_back) log.recovered_ids.insert(id);
+                if (!poll.final_read && !poll.read_back && append->outcome == Outcome::kUnknown)
                     log.consumed_ns.try_emplace(id, poll.end_ns);
                 if (history_.header.retention_ns > 0) log.read_ids.insert(id);
                 if (poll.end_ns < append->ending_ns)
@@ -171,6 +182,22 @@ private:
         }
         for (const std::uint64_t offset : poll.damaged) observe_at(poll.topic, offset, kDamaged);
         for (const std::uint64_t offset : poll.foreign) observe_at(poll.topic, offset, kForeign);
+        if (poll.read_back && poll.reached_end) log.read_back_ns = poll.end_ns;
+        note_fields(AnomalyKind::kWrongKey, poll.topic, poll.wrong_keys);
+        note_fields(AnomalyKind::kWrongHeader, poll.topic, poll.wrong_headers);
+        note_fields(AnomalyKind::kWrongTimestamp, poll.topic, poll.wrong_timestamps);
+    }
+
+    // Counts the records at these offsets, of which a field other than the value has changed.
+    void note_fields(AnomalyKind kind, std::uint32_t topic,
+                     const std::vector<std::uint64_t>& offsets) {
+        TopicLog& log = logs_[topic];
+        for (const std::uint64_t offset : offsets) {
+            const auto found = log.at.find(offset);
+            if (found == log.at.end() || !log.wrong_fields.emplace(kind, offset).second) continue;
+            note_record(kind, found->second,
+                        fmt::format("{} offset {}", place_name(topic), offset));
+        }
     }
 
     void observe_at(std::uint32_t topic, std::uint64_t offset, RecordId id) {
@@ -272,6 +299,23 @@ private:
             note_record(AnomalyKind::kLostWrite, id, name_of(id) + ", which a consumer received");
             ++verdict_.lost_unacknowledged;
             --verdict_.unknown_found;
+        }
+    }
+
+    // Checks that the acknowledged records of the final reads survived the final crash.  Other
+    // records are exempt: one that an earlier kill left unsynced would have been written back by a
+    // real kernel.
+    void check_recovered(const AppendOp& append) {
+        const TopicLog& log = logs_[append.topic];
+        if (log.read_back_ns == 0 || retention_.may_be_expired(append, log.read_back_ns)) return;
+        if (append.outcome != Outcome::kAcknowledged) return;
+        for (std::uint64_t i = 0; i < append.records; ++i) {
+            const RecordId id = make_id(append.writer, append.sequence + i);
+            if (!log.final_ids.contains(id) || log.recovered_ids.contains(id) ||
+                damaged_at(append, i))
+                continue;
+            note_record(AnomalyKind::kLostWrite, id, name_of(id) + " after the final crash");
+            ++verdict_.lost_in_final_crash;
         }
     }
 

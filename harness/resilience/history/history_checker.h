@@ -7,7 +7,10 @@
 //   - an offset holds one record, whoever asks: acknowledgements, polls, final reads, every node;
 //   - a consumer goes forward, is led past no record, and in the end has got everything;
 //   - a consumer group receives every record at least once, and none before an earlier one;
-//   - a share group finishes every record, and gets none again after its ACCEPT (share_checker.h).
+//   - a share group finishes every record, and gets none again after its ACCEPT (share_checker.h);
+//   - a record keeps its key, header and timestamp, and survives the final crash;
+//   - confirmed offset commits stay (commit_checker.h);
+//   - a read-process-write load has one output for each input (output_checker.h).
 //
 // With retention, these rules hold for a record until it may have expired (retention.h).
 #pragma once
@@ -50,7 +53,7 @@ struct HistoryVerdict {
     std::uint64_t unknown = 0;
     std::uint64_t in_log = 0;         // Of this run, in the final reads.
     std::uint64_t unknown_found = 0;  // Of unknown outcome, and there.
-    std::array<Anomaly, kShareAnomalyKinds> anomalies;
+    std::array<Anomaly, kAllAnomalyKinds> anomalies;
     // Topics of which no final read reached the end: whether anything of them is lost is not known.
     std::vector<std::uint32_t> unread_topics;
     // Acknowledged records of the unread topics, and those of `expired_unread`.
@@ -65,6 +68,12 @@ struct HistoryVerdict {
     std::vector<RecordFate> fates;     // One for each of History::appends.
     std::vector<GroupFigures> groups;  // One for each consumer group.
     std::vector<ShareFigures> share_groups;
+    std::uint64_t lost_in_final_crash = 0;  // Lost records that the final reads still returned.
+    std::uint64_t checked_positions = 0;    // Group positions that were compared with a commit.
+    // Positions below a commit, after a fault that the durability class need not survive.
+    std::uint64_t excused_positions = 0;
+    std::uint64_t processed_once = 0;  // Input records with exactly one output.
+    std::uint64_t unprocessed = 0;     // Input records without an output or a commit.
 
     const Anomaly& operator[](AnomalyKind kind) const {
         return anomalies[static_cast<std::size_t>(kind)];

@@ -24,7 +24,8 @@ public:
         if (op == "ok") return done(line, Outcome::kAcknowledged);
         if (op == "fail") return done(line, Outcome::kFailed);
         if (op == "unknown") return done(line, Outcome::kUnknown);
-        if (op == "poll" || op == "final" || op == "audit") return poll(line, op);
+        if (op == "poll" || op == "final" || op == "audit" || op == "read-back")
+            return poll(line, op);
         if (op == "assign") return assign(line);
         if (op == "accept") return accept(line);
         if (op == "share-progress") return share_progress(line);
@@ -37,8 +38,21 @@ public:
             if (cut) history_.power_cuts.push_back(std::move(*cut));
             return cut ? "" : "is not a valid power cut";
         }
-        if (op == "commit") {
-            history_.commits.push_back({line.at("g"), line.at("t"), line.at("o"), line.at("at")});
+        if (op == "commit") return commit(line, history_.commits);
+        if (op == "commit-failed") return commit(line, history_.failed_commits);
+        if (op == "offsets") return stored_offsets(line);
+        return run_event(line, op);
+    }
+
+    History finish() && { return std::move(history_); }
+
+private:
+    using RecordKey = std::pair<std::uint32_t, std::uint64_t>;
+
+    // Reads a line about the course of the run, as opposed to an operation of a client.
+    std::string run_event(const json& line, const std::string& op) {
+        if (op == "final-crash") {
+            history_.final_crash = {line.at("kind"), line.at("why"), line.at("at")};
             return "";
         }
         if (op == "host-pause") {
@@ -88,15 +102,27 @@ public:
         return "";
     }
 
-    History finish() && { return std::move(history_); }
+    std::string commit(const json& line, std::vector<CommitOp>& all) const {
+        all.push_back({line.at("g"), line.at("t"), line.at("o"), line.at("at"), line.value("c", 0U),
+                       line.value("a", 0U)});
+        return all.back().topic < history_.header.topics ? ""
+                                                         : "names a topic that does not take part";
+    }
 
-private:
-    using RecordKey = std::pair<std::uint32_t, std::uint64_t>;
+    std::string stored_offsets(const json& line) {
+        StoredOffsets stored{
+            .group = line.at("g"), .at_ns = line.at("at"), .offsets = line.at("t")};
+        if (stored.offsets.size() != history_.header.topics) return "does not list every partition";
+        history_.stored_offsets.push_back(std::move(stored));
+        return "";
+    }
 
     std::string begin(const json& line) {
         if (line.value("schema", "") != kHistorySchema) {
             return fmt::format("is not {}: written by another version", kHistorySchema);
         }
+        const auto durability = parse_durability(line.value("durability", "disk"));
+        if (!durability) return durability.error().message;
         history_.header = {.run_id = line.at("run"),
                            .scenario = line.at("scenario"),
                            .system = line.at("system"),
@@ -117,7 +143,10 @@ private:
                            .nodes = line.value("nodes", 0U),
                            .has_lagging_reads = line.value("lagging_reads", false),
                            .lacks_node_reads = line.value("lacks_node_reads", false),
-                           .delivery_limit = line.value("delivery_limit", 0U)};
+                           .delivery_limit = line.value("delivery_limit", 0U),
+                           .durability = *durability,
+                           .has_record_fields = line.value("record_fields", false),
+                           .is_read_process_write = line.value("read_process_write", false)};
         const HistoryHeader& header = history_.header;
         if (header.partitions == 0 || header.topics % header.partitions != 0) {
             return "has a number of partitions that does not fit its topics";
@@ -167,6 +196,12 @@ private:
         }
         if (line.contains("damaged")) line.at("damaged").get_to(poll.damaged);
         if (line.contains("foreign")) line.at("foreign").get_to(poll.foreign);
+        if (line.contains("wrong_keys")) line.at("wrong_keys").get_to(poll.wrong_keys);
+        if (line.contains("wrong_headers")) line.at("wrong_headers").get_to(poll.wrong_headers);
+        if (line.contains("wrong_timestamps"))
+            line.at("wrong_timestamps").get_to(poll.wrong_timestamps);
+        poll.has_log_append_time = line.value("log_append_time", false);
+        poll.read_back = op == "read-back";
         poll.error = line.value("why", "");
         poll.final_read = op == "final";
         poll.audit = op == "audit";
@@ -179,7 +214,10 @@ private:
             return "names a consumer group that does not take part";
         }
         note_time(poll.end_ns);
-        std::vector<PollOp>& polls = poll.audit ? history_.audits : history_.polls;
+        std::vector<PollOp>& polls = poll.audit        ? history_.audits
+                                     : !poll.read_back ? history_.polls
+                                     : poll.group      ? history_.outputs
+                                                       : history_.read_backs;
         polls.push_back(std::move(poll));
         return "";
     }

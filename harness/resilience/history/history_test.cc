@@ -13,15 +13,15 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
-constexpr HistoryHeader kHeader = {.run_id = 7,
-                                   .scenario = {},
-                                   .system = {},
-                                   .version = {},
-                                   .topics = 2,
-                                   .writers = 2,
-                                   .consumers = 1,
-                                   .begin_ns = 10,
-                                   .wall_ms = 99};
+const HistoryHeader kHeader = {.run_id = 7,
+                               .scenario = {},
+                               .system = {},
+                               .version = {},
+                               .topics = 2,
+                               .writers = 2,
+                               .consumers = 1,
+                               .begin_ns = 10,
+                               .wall_ms = 99};
 
 class HistoryTest : public ::testing::Test {
 protected:

@@ -31,13 +31,16 @@ Result<std::unique_ptr<HistoryWriter>> HistoryWriter::create(const std::string& 
                     R"("version":{},"topics":{},"writers":{},"consumers":{},"network":{},)"
                     R"("at":{},"wall_ms":{},"partitions":{},"keys":{},"groups":{},)"
                     R"("members":{},"retention_ns":{},"churn_writers":{},"rules":{},)"
-                    R"("nodes":{},"lagging_reads":{},"lacks_node_reads":{},"delivery_limit":{}}})",
+                    R"("nodes":{},"lagging_reads":{},"lacks_node_reads":{},"delivery_limit":{},)"
+                    R"("durability":"{}","record_fields":{},"read_process_write":{}}})",
                     kHistorySchema, header.run_id, json_text(header.scenario),
                     json_text(header.system), json_text(header.version), header.topics,
                     header.writers, header.consumers, json_text(header.network), header.begin_ns,
                     header.wall_ms, header.partitions, header.keys, header.groups, header.members,
                     header.retention_ns, header.churn_writers, header.rules, header.nodes,
-                    header.has_lagging_reads, header.lacks_node_reads, header.delivery_limit),
+                    header.has_lagging_reads, header.lacks_node_reads, header.delivery_limit,
+                    durability_name(header.durability), header.has_record_fields,
+                    header.is_read_process_write),
         true);
     WALRUS_RETURN_IF_ERROR(writer->status());
     return writer;
@@ -62,11 +65,12 @@ void HistoryWriter::append_done(const AppendOp& append) {
 
 void HistoryWriter::poll(const PollOp& poll) {
     std::string line = fmt::format(R"({{"op":"{}","c":{},"t":{},"from":{},"at":{})",
-                                   poll.final_read ? "final"
-                                   : poll.audit    ? "audit"
-                                                   : "poll",
+                                   poll.final_read  ? "final"
+                                   : poll.read_back ? "read-back"
+                                   : poll.audit     ? "audit"
+                                                    : "poll",
                                    poll.consumer, poll.topic, poll.begin_ns, poll.end_ns);
-    if (poll.final_read) {
+    if (poll.final_read || poll.read_back) {
         line += fmt::format(R"(,"end":{},"node":{})", poll.reached_end, json_text(poll.node));
     }
     if (poll.group) line += fmt::format(R"(,"g":{},"a":{})", *poll.group, poll.assignment);
@@ -76,12 +80,14 @@ void HistoryWriter::poll(const PollOp& poll) {
                        run.offset, run.writer, run.sequence, run.count);
     }
     line += "]";
-    if (!poll.damaged.empty()) {
-        line += fmt::format(R"(,"damaged":[{}])", fmt::join(poll.damaged, ","));
+    for (const auto& [name, offsets] : {std::pair{"damaged", &poll.damaged},
+                                        {"foreign", &poll.foreign},
+                                        {"wrong_keys", &poll.wrong_keys},
+                                        {"wrong_headers", &poll.wrong_headers},
+                                        {"wrong_timestamps", &poll.wrong_timestamps}}) {
+        if (!offsets->empty()) line += fmt::format(R"(,"{}":[{}])", name, fmt::join(*offsets, ","));
     }
-    if (!poll.foreign.empty()) {
-        line += fmt::format(R"(,"foreign":[{}])", fmt::join(poll.foreign, ","));
-    }
+    if (poll.has_log_append_time) line += R"(,"log_append_time":true)";
     if (!poll.error.empty()) line += R"(,"why":)" + json_text(poll.error);
     add(line + "}", poll.final_read);
 }
@@ -92,10 +98,23 @@ void HistoryWriter::assignment(const AssignmentOp& assignment) {
         false);
 }
 
-void HistoryWriter::commit(const CommitOp& commit) {
-    add(fmt::format(R"({{"op":"commit","g":{},"t":{},"o":{},"at":{}}})", commit.group, commit.topic,
-                    commit.offset, commit.at_ns),
+void HistoryWriter::commit(const CommitOp& commit, bool is_confirmed) {
+    add(fmt::format(R"({{"op":"{}","g":{},"t":{},"o":{},"at":{},"c":{},"a":{}}})",
+                    is_confirmed ? "commit" : "commit-failed", commit.group, commit.topic,
+                    commit.offset, commit.at_ns, commit.member, commit.assignment),
         false);
+}
+
+void HistoryWriter::stored_offsets(const StoredOffsets& stored) {
+    add(fmt::format(R"({{"op":"offsets","g":{},"at":{},"t":[{}]}})", stored.group, stored.at_ns,
+                    fmt::join(stored.offsets, ",")),
+        true);
+}
+
+void HistoryWriter::final_crash(const FinalCrashRecord& record) {
+    add(fmt::format(R"({{"op":"final-crash","kind":{},"why":{},"at":{}}})", json_text(record.kind),
+                    json_text(record.limitation), record.at_ns),
+        true);
 }
 
 void HistoryWriter::accept(const AcceptOp& accept) {

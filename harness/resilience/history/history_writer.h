@@ -32,7 +32,9 @@ public:
     void append_done(const AppendOp& append);
     void poll(const PollOp& poll);
     void assignment(const AssignmentOp& assignment);
-    void commit(const CommitOp& commit);
+    void commit(const CommitOp& commit, bool is_confirmed = true);
+    void stored_offsets(const StoredOffsets& stored);
+    void final_crash(const FinalCrashRecord& record);
     void accept(const AcceptOp& accept);
     void share_progress(const ShareProgressOp& progress);
     void leaders(const LeaderSample& sample);

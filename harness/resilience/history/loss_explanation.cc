@@ -32,6 +32,10 @@ LostRecords lost_records_of(const History& history, const HistoryVerdict& verdic
         for (std::uint64_t n = 0; verdict.fates[i] == RecordFate::kLost && n < append.records; ++n)
             lost[{append.writer, append.sequence + n}] = {.sent_ns = append.sent_ns};
     }
+    // The final reads still returned these records, so no earlier power cut took them.
+    if (history.final_crash && verdict.lost_in_final_crash == lost.size()) {
+        for (auto& [id, record] : lost) record.sent_ns = history.final_crash->at_ns;
+    }
     return lost;
 }
 
