@@ -23,7 +23,7 @@ walrus_room(harness_resilience COLD
           outages/outage_picture.cc availability/service_gaps.cc clients/load_burst.cc
           explore/crash_report.cc explore/crash_stage.cc
           clients/field_checksums.cc clients/record_processor.cc ending/checked_promises.cc
-          ending/final_crash.cc ending/final_crash_plan.cc ending/final_reads.cc
+          final_crash.cc ending/final_crash_plan.cc final_reads.cc judgement_report.cc
   DEPS         walrus::base walrus::harness_cli walrus::harness_driver walrus::harness_history
                walrus::harness_metrics walrus::harness_network walrus::harness_report
                walrus::harness_runner walrus::harness_scenario walrus::harness_workload
@@ -35,6 +35,6 @@ walrus_room(harness_resilience COLD
                timeouts_test.cc clients/recovery_wait_test.cc
                clients/churn_test.cc resource_sampler_test.cc explore/fault_schedule_test.cc
                losses/loss_table_test.cc availability/availability_test.cc
-               clients/load_burst_test.cc power_cut_section_test.cc ending/checked_promises_test.cc
+               clients/load_burst_test.cc power_cut_section_test.cc promises_test.cc
   TEST_DEPS    walrus::harness_streams walrus::testing
 )

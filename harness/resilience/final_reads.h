@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "harness/driver/streams.h"
-#include "harness/resilience/ending/final_crash.h"
+#include "harness/resilience/final_crash.h"
 
 namespace walrus::harness {
 

@@ -1,4 +1,4 @@
-#include "harness/resilience/ending/final_reads.h"
+#include "harness/resilience/final_reads.h"
 
 #include <fmt/format.h>
 

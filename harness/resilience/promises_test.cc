@@ -1,10 +1,9 @@
-#include "harness/resilience/ending/checked_promises.h"
-
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "harness/resilience/clients/run_builder.h"
 #include "harness/resilience/clients/writer_records.h"
+#include "harness/resilience/ending/checked_promises.h"
 #include "harness/resilience/ending/final_crash_plan.h"
 #include "harness/resilience/history/test_history.h"
 #include "harness/resilience/run_headline.h"

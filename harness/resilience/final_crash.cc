@@ -1,4 +1,4 @@
-#include "harness/resilience/ending/final_crash.h"
+#include "harness/resilience/final_crash.h"
 
 #include <fmt/format.h>
 
