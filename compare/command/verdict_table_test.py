@@ -148,7 +148,7 @@ class Verdicts(unittest.TestCase):
             # An exploration is many runs in a row, so these start first.
             explorations = {
                 code: pool.submit(run_harness, explore, [scenario(variant)],
-                                  (*SHORT_RECOVERY, "load.consumers=0"))
+                                  (*SHORT_RECOVERY, "load.consumers=0", "check.final_crash=none"))
                 for variant, code in (("read-only", LIVENESS), ("dies-in-recovery", SAFETY))}
             runs = [(row, nodes, fault,
                      pool.submit(run_harness, [HARNESS, "run"],

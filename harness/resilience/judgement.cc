@@ -64,6 +64,11 @@ bool may_come_from_client(const History& history, AnomalyKind kind) {
            });
 }
 
+bool is_wrong_field(AnomalyKind kind) {
+    return kind == AnomalyKind::kWrongKey || kind == AnomalyKind::kWrongHeader ||
+           kind == AnomalyKind::kWrongTimestamp;
+}
+
 // Returns true if the scenario permits the anomaly, or another anomaly that entails it.
 bool is_permitted(const ResilienceCheck& check, AnomalyKind kind) {
     if (contains(check.expect, anomaly_name(kind)) || contains(check.allow, anomaly_name(kind)))
@@ -75,10 +80,7 @@ bool is_permitted(const ResilienceCheck& check, AnomalyKind kind) {
             return is_permitted(check, AnomalyKind::kLostWrite) ||
                    is_permitted(check, AnomalyKind::kPollSkip);
         case AnomalyKind::kPhantomCommit: return is_permitted(check, AnomalyKind::kPollSkip);
-        case AnomalyKind::kWrongKey:
-        case AnomalyKind::kWrongHeader:
-        case AnomalyKind::kWrongTimestamp: return is_permitted(check, AnomalyKind::kCorrupt);
-        default: return false;
+        default: return is_wrong_field(kind) && is_permitted(check, AnomalyKind::kCorrupt);
     }
 }
 
@@ -112,6 +114,9 @@ void judge_safety(const History& history, const ResilienceCheck& check, ProofJud
     }
     for (const std::string& name : check.expect) {
         if (contains(judgement.expected, name)) continue;
+        // A flipped bit can hit any field of a record.
+        if (name == "corrupt" && std::ranges::any_of(judgement.verdict.found(), is_wrong_field))
+            continue;
         reasons.add(
             ProofOutcome::kInvalid,
             fmt::format("{} was expected and not found; check that the fault took effect", name));

@@ -99,6 +99,12 @@ TEST_F(Promises, TheStoredOffsetLiesBetweenTheLastCommitAndTheLastDelivery) {
     EXPECT_THAT(found(), ElementsAre(AnomalyKind::kPhantomCommit));
 }
 
+TEST_F(Promises, AChangedHeaderMeetsTheExpectationOfCorruption) {
+    history_.polls[0].wrong_headers = {1};
+    EXPECT_EQ(judge(written_.done(), {}).outcome, ProofOutcome::kSafety);
+    EXPECT_EQ(judge(history_, {.expect = {"corrupt"}}).outcome, ProofOutcome::kPassed);
+}
+
 TEST_F(Promises, OutputsMustMatchTheCommittedInputs) {
     const auto with_output = [&](std::vector<RecordRun> runs) {
         history_.outputs = {{.runs = std::move(runs), .reached_end = true, .group = 0}};
