@@ -56,6 +56,11 @@ Result<wal::Options> make_options(const Settings& settings) {
     const auto parsed = wal::parse_backend(backend);
     if (!parsed) return parsed.error();
     options.backend = *parsed;
+    // The engine requires a batch to fit into a quarter of a file and of the ring.
+    auto& limits = options.limits;
+    limits.max_batch_bytes =
+        std::min({limits.max_batch_bytes, options.file_size / 4, options.ring_size / 4});
+    limits.max_record_bytes = std::min(limits.max_record_bytes, limits.max_batch_bytes);
     return options;
 }
 
