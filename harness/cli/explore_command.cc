@@ -33,6 +33,29 @@ run that fails is shrunk to the fewest faults that still fail, and saved as fail
 Exit codes: 0 passed, 11 a check proved nothing or a fault is unavailable on this host,
 20 safety violation, 21 liveness violation, 22 setup failed.)";
 
+// The scenario of a driver file that is explored without one.
+constexpr const char* kDefaultExplored = R"(name = "explore"
+kind = "resilience"
+load = { rate_per_s = 100, outstanding = 100, settle = "5s" }
+)";
+
+Result<ProofTask> load_explored(const std::string& file, const std::vector<Override>& overrides) {
+    if (file.empty()) {
+        auto scenario = parse_resilience(kDefaultExplored, "explore", overrides);
+        if (!scenario) return std::move(scenario).error();
+        WALRUS_RETURN_IF_ERROR(merge_driver_files(scenario->systems, scenario->path));
+        return ProofTask{std::move(*scenario), kDefaultExplored, overrides};
+    }
+    const std::string path = find_shipped_file(file);
+    const auto kind = document_kind(path);
+    if (!kind) return kind.error();
+    if (*kind != DocumentKind::kResilience) {
+        return Error{Errc::kInvalidArgument,
+                     path + ": explore needs a scenario with kind = \"resilience\""};
+    }
+    return load_resilience(path, overrides);
+}
+
 }  // namespace
 
 ExploreCommand::ExploreCommand(CLI::App& app, std::string command_line, bool& quiet) {
@@ -111,8 +134,7 @@ Result<ProofTask> ExploreCommand::prepare(const Registry& registry) {
     limits_.seed = seed_.value_or(SystemRandom().below(1'000'000'000));
     options_.executable = std::filesystem::read_symlink("/proc/self/exe");
     if (scenario_.empty() && !limits_.replay.empty()) scenario_ = limits_.replay + "/scenario.toml";
-    if (scenario_.empty() && !driver_file_.empty()) scenario_ = "scenarios/drivers/kill.toml";
-    if (scenario_.empty())
+    if (scenario_.empty() && driver_file_.empty())
         return Error{Errc::kInvalidArgument, "explore needs a scenario, --driver-file or --replay"};
     if (!disk_model_.empty()) overrides_.push_back("disk_model=" + disk_model_);
     if (options_.bundle_directory.empty()) options_.bundle_directory = limits_.replay;
@@ -121,16 +143,9 @@ Result<ProofTask> ExploreCommand::prepare(const Registry& registry) {
         options_.bundle_directory =
             fmt::format("bundles/{:%Y%m%d-%H%M%S}-explore-{}", fmt::gmtime(seconds), limits_.seed);
     }
-    const std::string path = find_shipped_file(scenario_);
-    const auto kind = document_kind(path);
-    if (!kind) return kind.error();
-    if (*kind != DocumentKind::kResilience) {
-        return Error{Errc::kInvalidArgument,
-                     path + ": explore needs a scenario with kind = \"resilience\""};
-    }
     if (!driver_file_.empty())
         overrides_.insert(overrides_.begin(), replace_systems_with(driver_file_));
-    auto task = load_resilience(path, overrides_);
+    auto task = load_explored(scenario_, overrides_);
     if (!task) return task;
     // An embedded engine has crash points, although it cannot run the scenario's load and faults.
     ResilienceScenario checked = task->scenario;

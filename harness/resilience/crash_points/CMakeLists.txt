@@ -1,5 +1,6 @@
 walrus_room(harness_crash_points
-  HEADERS crash_job.h
+  HEADERS call_recorder.h crash_job.h crash_search.h disk_image.h file_content.h finding.h
+          model_disk.h numbered_records.h recording.h state_queue.h subject.h
   SOURCES file_content.cc disk_image.cc model_disk.cc numbered_records.cc recording.cc
           state_queue.cc finding.cc call_recorder.cc crash_search.cc server_subject.cc
           engine_subject.cc crash_job.cc
@@ -14,4 +15,7 @@ walrus_room(harness_crash_points
 
 if(WALRUS_BUILD_TESTS AND TARGET walrus-faultfs)
   add_dependencies(walrus_harness_crash_points_test walrus-faultfs)
+  if(WALRUS_HARNESS_PROOFS)
+    walrus_harness_script_test(harness.CrashPoints crash_points_test.py)
+  endif()
 endif()

@@ -58,6 +58,11 @@ Result<std::shared_ptr<const Recording>> CallRecorder::record(RecordingPlan plan
     if (recording.symptom) recording.log = std::move(log);
     if (noted_signal() != 0) return Error{Errc::kFenced, "interrupted"};
     WALRUS_RETURN_IF_ERROR(subject_.check_client());
+    if (has_outside_state_) {
+        return Error{Errc::kInvalidArgument,
+                     "the system returned records that are not in its data directory; it must keep "
+                     "all its files in {data}"};
+    }
     recording.calls = decode_calls(read_descriptor(trace_));
     // This ends a fault that has not struck, and shows that the file system is still alive.
     WALRUS_RETURN_IF_ERROR(disk_.start_trace(trace_, std::nullopt));
@@ -118,6 +123,10 @@ void CallRecorder::read_and_check(Recording& recording) {
     machine_clock().poll_until(repeats ? kRepeatForNs : 0, kRepeatPauseNs, [&] {
         recording.was_late = recording.symptom.has_value();
         const auto read = subject_.read(timeout_ms(plan));
+        const auto is_from_later = [&](std::uint64_t record) {
+            return record >= plan.first_record && record != kCorruptRecord;
+        };
+        if (read && std::ranges::any_of(*read, is_from_later)) has_outside_state_ = true;
         recording.symptom =
             read ? check_records(plan.acknowledged, *read, setup_.allowed)
                  : symptom_of("cannot-read", "cannot read its records", read.error());
@@ -135,10 +144,12 @@ void CallRecorder::append_records(Recording& recording) {
     std::uint64_t& next = recording.next_record;
     std::uint64_t end = next + plan.records;
     std::uint64_t repeats = plan.is_patient ? kRepeatForNs / kRepeatPauseNs : 0;
+    const std::uint64_t begin_ns = machine_clock().monotonic_ns();
     for (bool is_after_fault = false;;) {
         if (recording.fault_point && !std::exchange(is_after_fault, true))
             end = next + kRecordsAfterFault;
         if (next >= end || noted_signal() != 0) return;
+        if (machine_clock().monotonic_ns() - begin_ns > plan.append_for_ns) return;
         begin_step(recording, SystemActivity::kAppending);
         // record() notices if the file system has failed.
         const bool delays = plan.is_precise && next < plan.first_record + kDelayedRecords;

@@ -48,6 +48,7 @@ private:
     Subject& subject_;
     const Setup setup_;
     std::uint64_t next_file_id_ = std::uint64_t{1} << 32;  // Lower ids belong to read_image().
+    bool has_outside_state_ = false;  // The system knew a record that its disk cannot have.
     std::uint64_t step_begin_ns_ = 0;
     std::uint64_t slowest_step_ms_ = 0;  // In the precise recordings.
 };

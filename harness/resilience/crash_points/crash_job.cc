@@ -37,6 +37,7 @@ WALRUS_JSON_KEYS(CrashOrder) {
 }
 
 WALRUS_JSON_KEYS(CrashSearchResult) {
+    io("records", v.records);
     io("calls", v.calls);
     io("states", v.states);
     io("kinds", v.kinds);

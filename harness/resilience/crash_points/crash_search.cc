@@ -29,6 +29,11 @@ RecordingPlan recovery_plan(const CrashState& state, std::uint64_t records) {
     return plan;
 }
 
+// A slow system gets a shorter recording, so that time is left to check it.
+std::uint64_t append_time_ns(const CrashSearchLimits& limits) {
+    return std::max<std::uint64_t>(limits.duration_ns / 3, 5'000'000'000);
+}
+
 }  // namespace
 
 Result<CrashSearch::Recorded> CrashSearch::record_first_start(std::uint64_t records) {
@@ -44,6 +49,7 @@ Result<CrashSearch::Recorded> CrashSearch::record_first_start(std::uint64_t reco
                        .is_patient = true};
     if (limits_.model == DiskModel::kPosix && limits_.faults.power_cuts)
         plan.disks.emplace_back(DiskModel::kPosix, empty);
+    plan.append_for_ns = append_time_ns(limits_);
     auto first = recorder_.record(std::move(plan));
     if (!first || !(*first)->symptom) return first;
     const Symptom& symptom = *(*first)->symptom;
@@ -59,14 +65,16 @@ Status CrashSearch::record_run() {
     const std::uint64_t few = std::min(kShortRecording, limits_.records / 4);
     auto last = record_first_start(few);
     if (!last) return std::move(last).error();
+    const Recorded first = *last;
     queue_.emplace(limits_.faults, recorder_.traits().can_recreate_topic, limits_.seed);
-    const bool has_written = std::ranges::any_of((*last)->calls, &DiskCall::is_write);
     const std::vector<std::uint64_t> lengths = {few, limits_.records - 3 * few, few};
     for (std::size_t i = 0;; ++i) {
         const Recorded previous = *last;
         queue_->add(previous);
         result_.calls += previous->calls.size();
-        if (i == lengths.size()) break;
+        result_.records = previous->next_record;
+        // Going back to the end of the first start exposes a system that keeps records elsewhere.
+        if (i == lengths.size()) return check({first, first->calls.size()});
         const CrashState end{previous, previous->calls.size()};
         RecordingPlan plan{
             .acknowledged = end.acknowledged(),
@@ -81,6 +89,7 @@ Status CrashSearch::record_run() {
                             : "The system is killed between two appends and starts again."}};
         for (std::size_t model = 0; model < previous->plan.disks.size(); ++model)
             plan.disks.push_back(previous->disk_at(model, end.point));
+        plan.append_for_ns = append_time_ns(limits_);
         last = recorder_.record(std::move(plan));
         if (!last) return std::move(last).error();
         if (!(*last)->symptom) continue;
@@ -94,12 +103,9 @@ Status CrashSearch::record_run() {
         if (!last) return {};
         queue_->add(*last);
         result_.calls += (*last)->calls.size();
+        result_.records += (*last)->next_record;
         return {};
     }
-    if (has_written) return {};
-    return Error{Errc::kInvalidArgument,
-                 "the system keeps its records, but wrote nothing to its data directory; its "
-                 "command must store all files in {data}"};
 }
 
 Result<CrashSearchResult> CrashSearch::run() {

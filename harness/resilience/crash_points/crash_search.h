@@ -29,6 +29,7 @@ struct CrashSearchLimits {
 };
 
 struct CrashSearchResult {
+    std::uint64_t records = 0;
     std::uint64_t calls = 0;
     CoverageCount states = {};
     CoverageCount kinds = {};

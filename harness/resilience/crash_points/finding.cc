@@ -12,11 +12,19 @@
 namespace walrus::harness {
 namespace {
 
+constexpr const char* kTornWrites = "a crash tears or reorders writes to ";
+
 // Returns the path as seen from the data directory.
 std::string shown_path(const std::string& path) {
     if (path == kCrashDataDirectory) return ".";
     const std::string prefix = std::string(kCrashDataDirectory) + "/";
     return printable(path.starts_with(prefix) ? path.substr(prefix.size()) : "../" + path);
+}
+
+std::string shown_pattern(const std::string& path) {
+    const std::string pattern = path_pattern(shown_path(path));
+    if (pattern == ".") return "the data directory";
+    return pattern == "*" ? "a numbered file" : pattern;
 }
 
 std::string call_text(const DiskCall& call) {
@@ -82,38 +90,53 @@ std::optional<std::size_t> blamed_call(const CrashState& state) {
     return state.point == 0 ? std::nullopt : std::optional(state.point - 1);
 }
 
+// Returns true for a kill between two writes that meet at a page boundary.  The kernel splits a
+// write there, and SIGKILL can interrupt it between any two pages.
+bool kills_within_write(const CrashState& state) {
+    const std::vector<DiskCall>& calls = state.recording->calls;
+    if (state.crash.kind != Crash::Kind::kKill || state.point == 0 || state.point == calls.size())
+        return false;
+    const DiskCall& last = calls[state.point - 1];
+    const DiskCall& next = calls[state.point];
+    return last.is_write() && next.is_write() && last.file == next.file &&
+           last.offset + last.size == next.offset && next.offset % FileContent::kPageBytes == 0 &&
+           last.size % FileContent::kPageBytes != 0;
+}
+
 }  // namespace
 
 std::string cause_of(const CrashState& state) {
     using enum Crash::Kind;
     const Recording& recording = *state.recording;
     const Crash& crash = state.crash;
-    const std::string file = path_pattern(shown_path(state.disk().path_of(crash)));
+    const std::string file = shown_pattern(state.disk().path_of(crash));
     if (crash.kind == kLoseChange || crash.kind == kLoseMetadata)
         return "a power cut reverts an unsynced name or size of " + file;
-    if (crash.tears()) return "a power cut tears or reorders writes to " + file;
+    if (crash.tears()) return kTornWrites + file;
     if (crash.kind == kLoseFile) {
         std::size_t point = state.point;
         while (point > 0 && !(recording.calls[point - 1].is_write() &&
                               recording.calls[point - 1].file == crash.file))
             --point;
-        const bool is_recovery =
-            point > 0 && recording.activity_at(point) == SystemActivity::kStarting;
+        const bool is_from_start =
+            point > 0 && recording.activity_at(point) <= SystemActivity::kStarting;
         return fmt::format("a power cut loses unsynced data {} {}",
-                           is_recovery ? "that recovery wrote to" : "of", file);
+                           is_from_start ? "that its start wrote to" : "of", file);
     }
     const auto index = blamed_call(state);
     if (!index) return "it is restarted";
     const DiskCall& call = recording.calls[*index];
-    const std::string used = path_pattern(shown_path(call.path));
+    const std::string used = shown_pattern(call.path);
     if (index == recording.failed_call())
         return fmt::format("{}({}) {}", call.name(), used,
-                           call.is_short ? failure_text(call) : "fails");
-    if (crash.kind != kKill) return "a power cut loses several unsynced changes";
+                           call.is_write() ? "fails or is cut short" : "fails");
+    if (kills_within_write(state)) return kTornWrites + used;
+    if (crash.kind != kKill && crash.kind != kKeepAll)
+        return "a power cut loses several unsynced changes";
     if (state.point == recording.calls.size() && !recording.plan.fault &&
         !recording.plan.is_precise)
         return "it recovers, appends and is restarted again";
-    return fmt::format("it is killed {}, after a call on {}",
+    return fmt::format("it crashes {}, after a call on {}",
                        activity_text(recording.activity_at(state.point)), used);
 }
 
@@ -131,6 +154,10 @@ std::vector<std::string> events_of(const CrashState& state, const ModelDisk& dis
                     activity_text(recording.activity_at(state.point)),
                     state.point == 0 ? "before the first call"
                                      : "after " + call_text(recording.calls[state.point - 1])));
+    if (kills_within_write(state))
+        events.emplace_back(
+            "The next write may be the rest of the same system call, which SIGKILL can interrupt "
+            "between two pages.");
     if (is_kill) return events;
     const DiskImage image = disk.image(state.crash);
     for (const auto& [path, file] : image) {
@@ -174,8 +201,9 @@ std::vector<std::string> list_calls(const CrashState& state, std::size_t distanc
         if (records.size() > 1)
             lines.push_back(fmt::format("          {} records are acknowledged", records.size()));
         if (point == state.point)
-            lines.emplace_back(state.crash.kind == Crash::Kind::kKill ? "> ----- kill -----"
-                                                                      : "> ----- power cut -----");
+            lines.push_back(fmt::format(
+                "> ----- {} -----{}", state.crash.kind == Crash::Kind::kKill ? "kill" : "power cut",
+                point < recording.calls.size() ? " (the calls below would have followed)" : ""));
     }
     return lines;
 }
@@ -219,8 +247,8 @@ CrashFinding describe_finding(const CrashState& state, const Recording& failed) 
     }
     if (const std::string path = disk.path_of(state.crash); !path.empty())
         finding.file = shown_path(path);
-    finding.is_warning =
-        recording.is_initializing_at(state.point) && (!is_kill || recording.failed_call());
+    finding.is_warning = recording.is_initializing_at(state.point) &&
+                         (!is_kill || recording.failed_call() || kills_within_write(state));
     return finding;
 }
 

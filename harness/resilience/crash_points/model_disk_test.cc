@@ -6,6 +6,7 @@
 #include <cerrno>
 
 #include "harness/resilience/crash_points/state_queue.h"
+#include "walrus/base/random.h"
 #include "walrus/testing/seed.h"
 
 namespace walrus::harness {
@@ -161,7 +162,7 @@ TEST(NumberedRecords, OnlyBrokenPromisesAreSymptoms) {
     };
     EXPECT_EQ(symptom({0, 1, 10, 9, 2}, {}), "");  // 9 and 10 were in flight together.
     EXPECT_EQ(symptom({0, 9, 10}, {}), "lost-write");
-    EXPECT_EQ(symptom({1, 0, 9, 10}, {}), "reorder");
+    EXPECT_EQ(symptom({1, 0, 9, 10}, {}), "nonmonotonic-poll");
     EXPECT_EQ(symptom({0, 1, 9, 10, kCorruptRecord}, {}), "corrupt");
     EXPECT_EQ(symptom({0, 1, 1, 9, 10}, {}), "duplicate");
     EXPECT_EQ(symptom({0, 1, 1, 9, 10}, {"duplicate"}), "");

@@ -68,7 +68,8 @@ std::optional<Symptom> check_records(const RecordNumbers& acknowledged, const Re
         if (!seen.insert(number).second) {
             report("duplicate", fmt::format("returns record {} twice", number));
         } else if (promised.contains(number) && burst_end(number) <= newest) {
-            report("reorder", fmt::format("returns record {} after record {}", number, newest));
+            report("nonmonotonic-poll",
+                   fmt::format("returns record {} after record {}", number, newest));
         }
         newest = std::max(newest, number);
     }

@@ -26,6 +26,7 @@ struct RecordingPlan {
     RecordNumbers acknowledged = {};    // The records that the disk must have.
     std::uint64_t first_record = 0;
     std::uint64_t records = 0;
+    std::uint64_t append_for_ns = UINT64_MAX;  // Fewer records are appended if this time is up.
     bool creates_topic = false;
     bool reads = true;
     bool stops_cleanly = false;

@@ -45,11 +45,12 @@ std::string finding_output(const CrashFinding& finding) {
 }
 
 std::vector<std::string> coverage_sentences(const CrashSearchResult& result) {
-    std::vector<std::string> sentences = {
-        fmt::format("Checked {} of {} states and {} of {} kinds of state, from {} calls, in {}.",
-                    format_count(result.states.checked), format_count(result.states.total),
-                    format_count(result.kinds.checked), format_count(result.kinds.total),
-                    format_count(result.calls), format_duration(result.checking_ns))};
+    std::vector<std::string> sentences = {fmt::format(
+        "Checked {} of {} states and {} of {} kinds of state, from {} appends and {} calls, in {}.",
+        format_count(result.states.checked), format_count(result.states.total),
+        format_count(result.kinds.checked), format_count(result.kinds.total),
+        format_count(result.records), format_count(result.calls),
+        format_duration(result.checking_ns))};
     if (result.unreached_faults > 0)
         sentences.push_back(fmt::format(
             "Faults that were not injected, because the system did not repeat their call: {}.",

@@ -8,7 +8,7 @@
 
 namespace walrus::harness {
 
-// Returns a sentence such as "store cannot start when a power cut tears or reorders writes to log".
+// Returns a sentence such as "store cannot start when a crash tears or reorders writes to log".
 std::string finding_title(const std::string& system, const CrashFinding& finding);
 std::string crash_report_text(const std::string& system, const CrashSearchResult& result);
 std::string crash_replay_text(const std::string& system, const CrashSearchResult& result);

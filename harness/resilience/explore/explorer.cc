@@ -405,7 +405,11 @@ ExitCode explore_crash_points(const CrashStage& stage, bool has_schedules,
         return stage.limits.faults.empty() ? ExitCode::kInconclusive : ExitCode::kOk;
     }
     const auto result = stage.run(has_schedules);
-    if (!result) return fail_to_explore(result.error(), ExitCode::kSetupFailed);
+    if (!result) {
+        const bool can_continue = has_schedules && result.error().code != Errc::kAlreadyExists;
+        return fail_to_explore(result.error(),
+                               can_continue ? ExitCode::kInconclusive : ExitCode::kSetupFailed);
+    }
     const std::string& name = stage.system.name;
     const ExitCode code = crash_exit_code(*result);
     document["crash_points"] = *result;
