@@ -27,12 +27,14 @@ rocksdb::Slice as_slice(Bytes bytes) {
 
 class RocksProducer final : public harness::BlockingProducer {
 public:
-    RocksProducer(rocksdb::DB& db, Profile profile, bool sync, std::uint32_t writer)
+    RocksProducer(rocksdb::DB& db, Profile profile, bool sync, std::uint32_t writer,
+                  std::uint64_t first_count)
         : db_(db),
           profile_(profile),
           writer_(writer),
           sync_(sync),
-          flushes_manually_(db.GetDBOptions().manual_wal_flush) {
+          flushes_manually_(db.GetDBOptions().manual_wal_flush),
+          count_(first_count) {
         options_.sync = sync && !flushes_manually_;
     }
 
@@ -68,8 +70,7 @@ private:
     rocksdb::WriteOptions options_;
     rocksdb::WriteBatch batch_;
     std::array<char, kKeyBytes> key_{};
-    // Each stored key has used a sequence number, so a new producer overwrites no earlier key.
-    std::uint64_t count_ = db_.GetLatestSequenceNumber();
+    std::uint64_t count_;
 };
 
 // Older versions of RocksDB return a raw pointer, and newer ones only a std::unique_ptr.
@@ -117,8 +118,10 @@ public:
     Status create_topics(std::uint32_t) override { return {}; }  // A prefix of the key.
 
     Result<std::unique_ptr<harness::Producer>> producer(std::uint32_t writer) override {
+        const auto first_count = next_key_count(*db_);
+        if (!first_count) return first_count.error();
         return std::unique_ptr<harness::Producer>(
-            std::make_unique<RocksProducer>(*db_, settings_.profile, sync_, writer));
+            std::make_unique<RocksProducer>(*db_, settings_.profile, sync_, writer, *first_count));
     }
 
     Result<std::unique_ptr<harness::Reader>> reader(std::uint32_t topic) override {

@@ -3,6 +3,7 @@
 #include <rocksdb/transaction_log.h>
 #include <rocksdb/write_batch.h>
 
+#include <algorithm>
 #include <array>
 #include <utility>
 #include <vector>
@@ -133,6 +134,21 @@ Result<std::unique_ptr<harness::Reader>> make_key_reader(rocksdb::DB& db, std::u
     std::unique_ptr<rocksdb::Iterator> iterator(db.NewIterator(options));
     return std::unique_ptr<harness::Reader>(
         std::make_unique<KeyReader>(std::move(iterator), topic, writers));
+}
+
+Result<std::uint64_t> next_key_count(rocksdb::DB& db) {
+    const std::unique_ptr<rocksdb::Iterator> keys(db.NewIterator(rocksdb::ReadOptions()));
+    std::uint64_t next = 0;
+    for (keys->SeekToLast(); keys->Valid();) {
+        if (keys->key().size() != kKeyBytes) {
+            keys->Prev();
+            continue;
+        }
+        next = std::max(next, load_key_count(keys->key()) + 1);
+        keys->SeekForPrev(std::string(keys->key().data(), kCountAt));
+    }
+    if (!keys->status().ok()) return to_error("find the last key", keys->status());
+    return next;
 }
 
 Result<std::unique_ptr<harness::Reader>> make_log_reader(rocksdb::DB& db) {

@@ -20,6 +20,10 @@ Result<std::unique_ptr<harness::Reader>> make_key_reader(rocksdb::DB& db, std::u
 // sequence number, and the log iterator ends at the last sequence number it knows.
 Result<std::unique_ptr<harness::Reader>> make_log_reader(rocksdb::DB& db);
 
+// Returns a count above that of every stored key, so that new keys sort after their writer's
+// earlier ones.  It needs one seek for each pair of topic and writer.
+Result<std::uint64_t> next_key_count(rocksdb::DB& db);
+
 // The first four bytes of a key.
 void store_key_prefix(char* key, std::uint32_t topic);
 
