@@ -34,18 +34,18 @@ class Defect(NamedTuple):
 
 
 # The defects of each scenario.  A scenario without any is a control.
-STORES = {
+STORES: dict[str, list[Defect]] = {
     "sqlite-wal-normal": [Defect("unsynced WAL", "unsynced data of log.db-wal", "lost-write")],
     "sqlite-delete-full": [Defect("unsynced unlink", "reverts .* log.db-journal", "lost-write")],
-    "sqlite-memory": [Defect("kill in a commit", "(killed|crashes) during app", "malformed")],
+    "sqlite-memory": [Defect("kill in a commit", "crashes during app", "malformed")],
     "goleveldb": [Defect("issue 335", "unsynced data .* MANIFEST", "manifest corrupted")],
     "tidwall-wal": [Defect("issue 21", "tears", "log corrupt")],
     "buntdb": [Defect("issue 71", "tears", "unexpected EOF"),
                Defect("issue 72", "cut short", "invalid database")],
     "buntdb-fixed": [Defect("issue 122", r"sync\(log.db\) fails", "lost-write|invalid|corrupt")],
-    "nutsdb": [Defect("issue 569", r"(tears|killed) .*\.dat", "crc error")],
-    "badger": [Defect("issue 2207", "killed|crashes", "Create a new file")],
-    "nedb": [Defect("issue 92", "(killed|crashes) during recovery", "lost-write")],
+    "nutsdb": [Defect("issue 569", r"tears .*\.dat", "crc error")],
+    "badger": [Defect("issue 2207", "crashes", "Create a new file")],
+    "nedb": [Defect("issue 92", "crashes during recovery", "lost-write")],
     "upstream": [Defect("ignored write error", r"write\(.*\) fails", "lost-write")],
     "rocksdb": [],
     "bbolt": [],
