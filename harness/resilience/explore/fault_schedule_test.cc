@@ -31,7 +31,7 @@ TEST(FaultSchedule, ASeedAlwaysGivesTheSameValidSchedulesAndTheyCoverEveryKindEa
         const FaultSchedule schedule = drawer.next();
         ASSERT_EQ(schedule, again.next());
         const auto scenario = parse_resilience(
-            "name = 'x'\nnetwork = 'auto'\n[[system]]\nname = 's'\ndriver = 'd'\n" +
+            "name = 'x'\nnetwork = 'auto'\ndisk = '2GiB'\n[[system]]\nname = 's'\ndriver = 'd'\n" +
                 schedule_toml(schedule),
             "x.toml");
         ASSERT_TRUE(scenario) << scenario.error().message;
