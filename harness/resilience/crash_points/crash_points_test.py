@@ -83,6 +83,25 @@ class CrashPoints(unittest.TestCase):
         output = self.explore(22, "", data=str(self.work))
         self.assertIn("must keep all its files in {data}", output)
 
+    def test_a_full_disk_gets_its_space_back_in_a_run_with_power_cuts(self):
+        command = shlex.join([sys.executable, "-S", str(HERE / "test_store.py"), "{data}"])
+        (self.work / "full.toml").write_text(f"""name = "full"
+kind = "resilience"
+disk = "16MiB"
+load.rate_per_s = 50
+phases = {{ warm_up = "0s", steady = "500ms", fault = "1s", healed = "500ms" }}
+fault = [{{ kind = "disk-full", target = "all", at = "0s", after_acks = 5, duration = "100ms" }},
+         {{ kind = "power-loss", target = "all", at = "500ms", after_acks = 5 }}]
+[[system]]
+name = "store"
+driver = "command"
+settings = {{ library = {json.dumps(command)}, durability.disk = "" }}
+""")
+        # The store exits on ENOSPC, possibly just after the fault, so the verdict can vary.
+        subprocess.run([HARNESS, "run", "full.toml", "--out", "full"], cwd=self.work)
+        history = (self.work / "full/histories/store.jsonl").read_text()
+        self.assertRegex(history, r"1\d[.\d]* MiB are free again")
+
     def test_an_embedded_engine_is_searched_in_a_child_process(self):
         scenario = HERE.parents[2] / "scenarios/resilience/crash-points.toml"
         output = self.harness(11, "-o", "json", "explore", scenario,

@@ -91,7 +91,9 @@ class DiskFullFault final : public NodeFault {
 public:
     using NodeFault::NodeFault;
     Result<std::string> inject() override {
-        auto ballast = Ballast::fill(facts().data);
+        // The faulty disk would keep the removed filler for a power cut, and so stay full.
+        auto ballast = Ballast::fill(
+            tools_.disk == nullptr ? facts().data : tools_.disk->backing_path(facts().data));
         if (!ballast) return std::move(ballast).error();
         ballast_.emplace(std::move(*ballast));
         return ballast_->what();
