@@ -29,6 +29,7 @@
 #     headers       each public header compiles alone
 #     spec-full     all models and known bugs of the specification
 #     differential  the same random requests to Kafka and to Walrus, on one broker and on three
+#     stores        the known crash defects of public stores (needs a current Go, npm and pip)
 #     scenarios, partitions, mutants, gray, gray-kafka, gray-full   the other scenario suites
 # Examples:
 #   scripts/check.sh --only gate,slow,faults
@@ -45,8 +46,8 @@ previous_release=3a9baba
 
 rules=(layers tidy lint self-tests format)
 ci_steps=(slow faults rare-faults java object-store upgrade sanitized threads clang-tidy)
-sliced_steps=(scenarios partitions mutants differential spec-full dev-programs dev-scripts tsan
-    fuzz headers gray gray-kafka gray-full)
+sliced_steps=(scenarios partitions mutants stores differential spec-full dev-programs dev-scripts
+    tsan fuzz headers gray gray-kafka gray-full)
 declare -A part_counts=([scenarios]=3 [dev-programs]=4 [dev-scripts]=3 [tsan]=2 [gray-kafka]=3
     [gray-full]=7)
 declare -A suites=(
@@ -329,6 +330,10 @@ run_step() {
         dev-scripts) install_kafka && install --with-minio && test_part "$1" dev ;;
         tsan) test_part "$1" tsan ;;
         differential) differential ;;
+        stores)
+            build gate walrus-harness && scenarios/known/stores/check_stores.py --states 450 \
+                --harness build/gate/harness/walrus-harness
+            ;;
         scenarios)
             install_kafka && install --with-minio && run_suite "$1" --jobs 3 "${busy_host[@]}"
             ;;
