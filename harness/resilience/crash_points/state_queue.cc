@@ -123,7 +123,8 @@ void StateQueue::add_faults(const std::shared_ptr<const Recording>& recording,
         const std::string signature = call.signature();
         const std::uint64_t skipped = counts[signature]++;
         const auto inject = [&](CallFault::Effect effect) {
-            push({{recording, i + 1}, CallFault{effect, signature, skipped}}, "");
+            const CrashState state{recording, i + 1};
+            push({state, CallFault{effect, signature, skipped}}, "");
         };
         if (faults_.eio) inject(kEio);
         if (call.kind == kRead) continue;
