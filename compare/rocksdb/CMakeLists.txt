@@ -6,3 +6,7 @@ walrus_room(compare_rocksdb
   PRIVATE_DEPS fmt::fmt walrus::harness_metrics RocksDB::rocksdb-shared
   TESTS        rocksdb_driver_test.cc
 )
+
+if(WALRUS_BUILD_TESTS AND WALRUS_HARNESS_PROOFS AND TARGET walrus-faultfs)
+  walrus_harness_script_test(compare.rocksdb.WalCrash wal_crash_test.py)
+endif()

@@ -13,11 +13,12 @@ namespace walrus::compare {
 namespace {
 
 constexpr std::size_t kPieceBytes = 1 << 20;
+constexpr char kFillerByte = 'x';
 // The first flush gives the filled file up, the second takes it again, if it was free by then.
 constexpr int kMostFlushes = 20;
 
 Status fill_log(rocksdb::DB& db, std::uint64_t size_bytes) {
-    const std::string piece(kPieceBytes, 'x');
+    const std::string piece(kPieceBytes, kFillerByte);
     rocksdb::WriteBatch batch;
     batch.PutLogData(piece);
     for (std::uint64_t written = 0; written < size_bytes; written += piece.size()) {
@@ -28,9 +29,12 @@ Status fill_log(rocksdb::DB& db, std::uint64_t size_bytes) {
     return synced.ok() ? Status() : to_error("sync a log", synced);
 }
 
-// An empty database has nothing to flush, so it gets a key first.
+// An empty database has nothing to flush, so it gets a key first.  The key is synced, because a
+// power cut after the flush would otherwise leave a gap in the sequence numbers of the WAL.
 Status change_log(rocksdb::DB& db, const rocksdb::FlushOptions& options = {}) {
-    rocksdb::Status status = db.Put(rocksdb::WriteOptions(), "change of log", "");
+    rocksdb::WriteOptions synced;
+    synced.sync = true;
+    rocksdb::Status status = db.Put(synced, "change of log", "");
     if (status.ok()) status = db.Flush(options);
     return status.ok() ? Status() : to_error("flush", status);
 }
@@ -86,6 +90,12 @@ Result<std::string> recycle_log(rocksdb::DB& db, const std::string& directory,
     return Error{
         Errc::kUnsupported,
         "rocksdb: no log file was recycled: the LOG file does not contain \"reusing log\""};
+}
+
+bool is_log_filler(const rocksdb::Slice& blob) {
+    const std::string_view text(blob.data(), blob.size());
+    return text.size() == kPieceBytes &&
+           text.find_first_not_of(kFillerByte) == std::string_view::npos;
 }
 
 std::uint64_t log_file_bytes(const std::string& directory) {

@@ -23,4 +23,8 @@ Result<std::string> recycle_log(rocksdb::DB& db, const std::string& directory,
 // Returns the total size of the log files in `directory`.
 std::uint64_t log_file_bytes(const std::string& directory);
 
+// Returns true for a blob with which recycle_log() fills a file.  A crash during recycle_log()
+// leaves such blobs in the WAL.
+bool is_log_filler(const rocksdb::Slice& blob);
+
 }  // namespace walrus::compare

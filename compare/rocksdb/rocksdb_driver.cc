@@ -182,6 +182,9 @@ public:
         const auto settings = parse_profile(request.settings);
         if (!settings) return settings.error();
         const bool is_new = !std::filesystem::exists(request.directory + "/CURRENT");
+        if (!is_new && settings->profile == Profile::kWalOnly &&
+            request.durability == Durability::kDisk)
+            WALRUS_RETURN_IF_ERROR(sync_logs_before_recovery(request.directory));
         std::unique_ptr<rocksdb::DB> db;
         const rocksdb::Status status =
             open_database(make_options(*settings, is_new), request.directory, db);

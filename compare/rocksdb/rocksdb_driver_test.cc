@@ -65,6 +65,25 @@ TEST_P(RocksDriverTest, AppendsAfterReopeningKeepTheEarlierRecords) {
     EXPECT_EQ(read_all(*open()), records);
 }
 
+TEST(RocksWalOnly, TheFillerOfAnInterruptedFirstStartIsNotARecord) {
+    const harness::ScratchDirectory directory;
+    const auto driver = make_rocksdb_driver();
+    const harness::OpenRequest request{
+        .directory = directory.path(),
+        .durability = Durability::kDisk,
+        .settings = {{"profile", "wal-only"}, {"recycled_log", "0"}}};
+    {
+        const auto system = driver->open(request);
+        ASSERT_TRUE(system);
+        const auto producer = (*system)->producer(0);
+        ASSERT_TRUE(producer);
+        append(**producer, {std::string(1 << 20, 'x'), "x"});
+    }
+    const auto reopened = driver->open(request);
+    ASSERT_TRUE(reopened);
+    EXPECT_EQ(read_all(**reopened), std::vector<std::string>{"x"});
+}
+
 // Where the new records end, a recycled log goes on with old ones, cut off somewhere.
 TEST_P(RocksDriverTest, ReadsBackManyRecordsOfAnyLength) {
     std::vector<std::string> records;

@@ -1,14 +1,20 @@
 #include "compare/rocksdb/rocksdb_reader.h"
 
+#include <fcntl.h>
 #include <rocksdb/transaction_log.h>
 #include <rocksdb/write_batch.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
+#include <filesystem>
 #include <utility>
 #include <vector>
 
+#include "compare/rocksdb/log_recycling.h"
 #include "compare/rocksdb/rocksdb_options.h"
+#include "harness/driver/file_descriptor.h"
 
 namespace walrus::compare {
 namespace {
@@ -86,6 +92,7 @@ public:
     explicit BlobHandler(const std::function<void(Bytes)>& visit) : visit_(visit) {}
 
     void LogData(const rocksdb::Slice& blob) override {
+        if (is_log_filler(blob)) return;
         visit_(as_bytes(blob));
         ++count_;
     }
@@ -149,6 +156,18 @@ Result<std::uint64_t> next_key_count(rocksdb::DB& db) {
     }
     if (!keys->status().ok()) return to_error("find the last key", keys->status());
     return next;
+}
+
+Status sync_logs_before_recovery(const std::string& directory) {
+    std::error_code error;
+    for (const auto& entry : std::filesystem::directory_iterator(directory, error)) {
+        if (entry.path().extension() != ".log") continue;
+        const auto file = harness::open_file(entry.path(), O_RDONLY);
+        if (!file) return file.error();
+        if (::fdatasync(file->get()) != 0) return harness::os_error("sync", entry.path(), errno);
+    }
+    if (error) return harness::os_error("list", directory, error.value());
+    return {};
 }
 
 Result<std::unique_ptr<harness::Reader>> make_log_reader(rocksdb::DB& db) {

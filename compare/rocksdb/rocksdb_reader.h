@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <string>
 
 #include "harness/driver/driver.h"
 
@@ -19,6 +20,11 @@ Result<std::unique_ptr<harness::Reader>> make_key_reader(rocksdb::DB& db, std::u
 // The blobs of PutLogData, in log order.  Writes one key first: log records do not advance the
 // sequence number, and the log iterator ends at the last sequence number it knows.
 Result<std::unique_ptr<harness::Reader>> make_log_reader(rocksdb::DB& db);
+
+// Syncs the WAL files of a closed database.  Recovery makes the sequence number of a log reader's
+// key durable, but archives the WAL file without a sync.  A power cut could then remove the key
+// from that file, and the next log reader would fail at the gap in the sequence numbers.
+Status sync_logs_before_recovery(const std::string& directory);
 
 // Returns a count above that of every stored key, so that new keys sort after their writer's
 // earlier ones.  It needs one seek for each pair of topic and writer.
