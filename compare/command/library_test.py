@@ -25,6 +25,8 @@ print("a library may print to standard output", flush=True)
 if mode == "never-opens" or (mode == "opens-once" and os.path.exists(path)):
     sys.exit("panic: bad magic number")
 file = open(path, "w+" if mode == "forgets" else "a+", buffering=1)
+if mode == "unlinks":
+    os.unlink(path)
 file.seek(0)
 topics = collections.defaultdict(list)
 lines = [line for line in file if line.endswith("\\n")]
@@ -55,6 +57,8 @@ for line in sys.stdin:
     elif op == "ack" and mode != "never-deletes" and values[:1] == [request["receipt"]]:
         file.write(f"{request['topic']} -\\n")
         values.pop(0)
+    if mode == "syncs" and op == "append":
+        os.fsync(file)
     print(json.dumps(reply), flush=True)
 open(__file__ + ".closed", "w")
 """
@@ -149,6 +153,17 @@ class Queues(Case):
     def test_the_final_crash_comes_before_the_backlog_is_drained(self):
         self.run_scenario(KILL.replace('kind = "kill"', 'kind = "pause"'), "forgets", 20,
                           "(?s)lost-write: .*fault 0: pause")
+
+    def test_the_final_power_cut_catches_a_queue_that_does_not_sync(self):
+        scenario = KILL.replace('"kill", t', '"pause", t').replace('"process"', '"disk"')
+        self.SETTINGS += '\ndurability.disk = ""'
+        self.run_scenario(scenario, "correct", 20, "lost-write")
+        self.run_scenario(scenario, "syncs", 0, "final crash: power cut")
+
+    def test_the_final_crash_catches_a_queue_whose_file_is_destroyed(self):
+        scenario = KILL.replace('"kill", t', '"pause", t')
+        self.run_scenario(scenario, "unlinks", 20, "lost-write")
+        self.run_scenario(scenario, "opens-once", 20, "bad magic number")
 
     def test_a_queue_that_never_deletes_fails_the_check(self):
         self.check("never-deletes", 22, '"ack" must delete')
