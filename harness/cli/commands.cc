@@ -15,6 +15,8 @@
 #include <thread>
 #include <utility>
 
+#include "harness/cli/bundle_claim.h"
+#include "harness/cli/explore_command.h"
 #include "harness/cli/progress.h"
 #include "harness/cli/prover.h"
 #include "harness/cli/scenario_selection.h"
@@ -64,12 +66,14 @@ std::vector<std::string> missing_drivers(const std::vector<SystemSpec>& systems,
     return missing;
 }
 
+// Returns --out, or a new directory that `claim` then holds.
 std::string bundle_directory(const RunArguments& arguments, const std::string& name,
-                             std::uint64_t seed) {
+                             std::uint64_t seed, std::optional<BundleClaim>& claim) {
     if (!arguments.out.empty() && arguments.scenarios.size() <= 1) return arguments.out;
     const auto seconds = static_cast<std::time_t>(machine_clock().wall_ms() / 1000);
     const std::string base = arguments.out.empty() ? "bundles" : arguments.out;
-    return fmt::format("{}/{:%Y%m%d-%H%M%S}-{}-{}", base, fmt::gmtime(seconds), name, seed);
+    claim.emplace(fmt::format("{}/{:%Y%m%d-%H%M%S}-{}-{}", base, fmt::gmtime(seconds), name, seed));
+    return claim->directory();
 }
 
 bool any_without_verdict(const RunResult& result) {
@@ -137,10 +141,10 @@ Status take_duration(const char* option, const std::string& text, std::uint64_t&
 }
 
 Result<RunOptions> options_of(const RunArguments& arguments, const std::string& name,
-                              std::uint64_t seed) {
+                              std::uint64_t seed, std::optional<BundleClaim>& claim) {
     RunOptions options;
     options.executable = std::filesystem::read_symlink("/proc/self/exe");
-    options.bundle_directory = bundle_directory(arguments, name, seed);
+    options.bundle_directory = bundle_directory(arguments, name, seed, claim);
     options.data_directory = arguments.data;
     options.command_line = arguments.command_line;
     options.quick = arguments.quick;
@@ -180,7 +184,8 @@ Status check_workers_can_run(const Scenario& scenario) {
 // Runs and reports one benchmark, and stores its result and its report's path in `finished`.
 ExitCode run_one(const RunArguments& arguments, const Scenario& scenario, const Registry& registry,
                  const Terminal& terminal, FinishedRun& finished, Prover* prover = nullptr) {
-    auto options = options_of(arguments, scenario.name, scenario.seed);
+    std::optional<BundleClaim> claim;
+    auto options = options_of(arguments, scenario.name, scenario.seed, claim);
     Status usable = options ? Status() : options.error();
     if (usable && !arguments.workers.empty()) usable = check_workers_can_run(scenario);
     if (!usable) {
@@ -250,6 +255,7 @@ ExitCode worse(ExitCode a, ExitCode b) {
 struct Task {
     std::optional<Scenario> measure;
     std::optional<ProofTask> proof;
+    std::string why_only_explore = {};  // Why `run` rejects a scenario that `explore` accepts.
 };
 
 Result<Task> load_task(const RunArguments& arguments, const std::string& path, DocumentKind kind,
@@ -283,7 +289,12 @@ Result<Task> load_task(const RunArguments& arguments, const std::string& path, D
     auto proof = load_resilience(path, overrides);
     if (!proof) return std::move(proof).error();
     if (arguments.seed) proof->scenario.seed = *arguments.seed;
-    WALRUS_RETURN_IF_ERROR(check_against(proof->scenario, registry));
+    if (const Status runnable = check_against(proof->scenario, registry); !runnable) {
+        // A scenario with faults is meant for `run`, because `explore` ignores them.
+        if (!proof->scenario.faults.empty()) return runnable.error();
+        WALRUS_RETURN_IF_ERROR(check_explorable(proof->scenario, registry));
+        task.why_only_explore = runnable.error().message;
+    }
     task.proof = std::move(*proof);
     return task;
 }
@@ -302,6 +313,12 @@ Result<std::vector<Task>> load_tasks(const RunArguments& given,
         }
         auto task = load_task(arguments, path, *kind, registry);
         if (!task) return std::move(task).error();
+        if (!task->why_only_explore.empty()) {
+            return Error{
+                Errc::kInvalidArgument,
+                fmt::format("{}; to check its crash points, use: walrus-harness explore {}",
+                            task->why_only_explore, path)};
+        }
         tasks.push_back(std::move(*task));
     }
     return tasks;
@@ -332,7 +349,8 @@ ProofEnd run_task(const RunArguments& arguments, const Task& task, const Registr
         finished.exit_code = static_cast<int>(code);
         return {.code = code};
     }
-    const auto options = options_of(arguments, name_of(task), task.proof->scenario.seed);
+    std::optional<BundleClaim> claim;
+    const auto options = options_of(arguments, name_of(task), task.proof->scenario.seed, claim);
     if (options) return prover->run(*task.proof, registry, *options, terminal);
     complain(options.error());
     return {.code = ExitCode::kUsage};
@@ -387,6 +405,8 @@ Result<std::string> validate_file(const RunArguments& arguments, const std::stri
     if (*kind == DocumentKind::kDriver) return validate_driver_file(path, registry);
     const auto task = load_task(arguments, path, *kind, registry);
     if (!task) return task.error();
+    if (!task->why_only_explore.empty())
+        return fmt::format("only for explore; run rejects it: {}", task->why_only_explore);
     if (task->measure && task->measure->rows.size() == 1 &&
         task->measure->rows.front().workload.stream.enabled()) {
         return describe(task->measure->rows.front().workload);

@@ -6,6 +6,7 @@
 #include <CLI/CLI.hpp>
 #include <filesystem>
 
+#include "harness/cli/bundle_claim.h"
 #include "harness/driver/settings.h"
 #include "harness/driver/shipped_files.h"
 #include "harness/metrics/paced_clock.h"
@@ -57,6 +58,27 @@ Result<ProofTask> load_explored(const std::string& file, const std::vector<Overr
 }
 
 }  // namespace
+
+Status check_explorable(const ResilienceScenario& scenario, const Registry& registry) {
+    ResilienceScenario servers = scenario;
+    servers.systems.clear();
+    for (const SystemSpec& system : scenario.systems) {
+        const auto driver = registry.find(system.driver);
+        if (!driver || (*driver)->describe().level != Level::kEngine) {
+            servers.systems.push_back(system);
+            continue;
+        }
+        const auto offered = (*driver)->capabilities(system.settings);
+        const Status usable =
+            offered ? check_supported(*offered, durability_of(scenario, system), 1, false)
+                    : offered.error();
+        if (usable) continue;
+        return Error{Errc::kInvalidArgument,
+                     fmt::format("{}:{}: system {}: {}", scenario.path, system.line, system.name,
+                                 usable.error().message)};
+    }
+    return check_against(servers, registry);
+}
 
 ExploreCommand::ExploreCommand(CLI::App& app, std::string command_line, bool& quiet) {
     options_.command_line = std::move(command_line);
@@ -138,23 +160,13 @@ Result<ProofTask> ExploreCommand::prepare(const Registry& registry) {
         return Error{Errc::kInvalidArgument, "explore needs a scenario, --driver-file or --replay"};
     if (!disk_model_.empty()) overrides_.push_back("disk_model=" + disk_model_);
     if (options_.bundle_directory.empty()) options_.bundle_directory = limits_.replay;
-    if (options_.bundle_directory.empty()) {
-        const auto seconds = static_cast<std::time_t>(machine_clock().wall_ms() / 1000);
-        options_.bundle_directory =
-            fmt::format("bundles/{:%Y%m%d-%H%M%S}-explore-{}", fmt::gmtime(seconds), limits_.seed);
-    }
     if (!driver_file_.empty())
         overrides_.insert(overrides_.begin(), replace_systems_with(driver_file_));
     auto task = load_explored(scenario_, overrides_);
     if (!task) return task;
-    // An embedded engine has crash points, although it cannot run the scenario's load and faults.
-    ResilienceScenario checked = task->scenario;
-    std::erase_if(checked.systems, [&](const SystemSpec& system) {
-        const auto driver = registry.find(system.driver);
-        return limits_.only != "schedules" && driver &&
-               (*driver)->describe().level == Level::kEngine;
-    });
-    WALRUS_RETURN_IF_ERROR(check_against(checked, registry));
+    WALRUS_RETURN_IF_ERROR(limits_.only == "schedules"
+                               ? check_against(task->scenario, registry)
+                               : check_explorable(task->scenario, registry));
     return task;
 }
 
@@ -163,6 +175,13 @@ ExitCode ExploreCommand::run(const Registry& registry, Prover* prover, const Ter
     if (!task || prover == nullptr) {
         complain(task ? no_prover() : task.error());
         return task ? ExitCode::kSetupFailed : ExitCode::kUsage;
+    }
+    std::optional<BundleClaim> claim;
+    if (options_.bundle_directory.empty()) {
+        const auto seconds = static_cast<std::time_t>(machine_clock().wall_ms() / 1000);
+        claim.emplace(
+            fmt::format("bundles/{:%Y%m%d-%H%M%S}-explore-{}", fmt::gmtime(seconds), limits_.seed));
+        options_.bundle_directory = claim->directory();
     }
     note_signals_instead_of_dying();
     return prover->explore(*task, limits_, registry, options_, terminal);

@@ -11,6 +11,10 @@ class App;
 
 namespace walrus::harness {
 
+// Checks a scenario for `explore`.  An embedded engine needs only valid settings and the durability
+// class, because its crash point search uses neither the scenario's load nor its faults.
+Status check_explorable(const ResilienceScenario& scenario, const Registry& registry);
+
 // The constructor adds the subcommand to `app`, which then parses into this object.
 class ExploreCommand {
 public:

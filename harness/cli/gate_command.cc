@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "harness/cli/bundle_claim.h"
 #include "harness/driver/settings.h"
 #include "harness/driver/shipped_files.h"
 #include "harness/gate/accept.h"
@@ -171,9 +172,6 @@ Status GateCommand::Arguments::finish() {
     }
     options.counts = options.counts && !options.calibrate;
     options.calibrations = build.cache + "/calibration.json";
-    if (!options.out.empty()) return {};
-    const auto seconds = static_cast<std::time_t>(machine_clock().wall_ms() / 1000);
-    options.out = fmt::format("bundles/{:%Y%m%d-%H%M%S}-gate", fmt::gmtime(seconds));
     return {};
 }
 
@@ -254,6 +252,12 @@ ExitCode GateCommand::run(const Registry& registry, const Terminal& terminal) {
         return subject.error().code == Errc::kIo ? ExitCode::kSetupFailed : ExitCode::kUsage;
     }
     note_signals_instead_of_dying();
+    std::optional<BundleClaim> claim;
+    if (a.options.out.empty()) {
+        const auto seconds = static_cast<std::time_t>(machine_clock().wall_ms() / 1000);
+        claim.emplace(fmt::format("bundles/{:%Y%m%d-%H%M%S}-gate", fmt::gmtime(seconds)));
+        a.options.out = claim->directory();
+    }
     const auto result = run_gate(*subject, registry, a.options);
     if (!result) {
         complain(result.error());

@@ -15,6 +15,7 @@ import subprocess
 import sys
 import tarfile
 import tempfile
+import time
 import unittest
 from pathlib import Path
 
@@ -169,6 +170,29 @@ class Options(FileCase):
     def test_validate_applies_overrides(self):
         output = harness("validate", "--set", "load.producers=[1, 2]", self.write(BENCHMARK))
         self.assertIn("ok (2 rows", output)
+
+    def test_validate_accepts_a_scenario_that_is_only_for_explore(self):
+        drivers = json.loads(harness("-o", "json", "list"))["drivers"]
+        for name in {"rocksdb", "upstream"} & {each["name"] for each in drivers}:
+            path = PROJECT / f"scenarios/known/stores/{name}.toml"
+            self.assertIn(": ok (only for explore", harness("validate", path))
+            self.assertIn("use: walrus-harness explore", harness("run", path))
+            for mistake in ("system.0.settings.typo=1", "load.durability=quorum-disk"):
+                self.assertNotIn(": ok", harness("validate", "--set", mistake, path))
+
+    def test_simultaneous_runs_get_their_own_bundles(self):
+        path = self.write(RESILIENCE + '[load]\ndurability = "process"\n[phases]\n'
+                          'warm_up = "0s"\nsteady = "100ms"\nfault = "0s"\nhealed = "10ms"\n')
+        # Another run has taken the name, in whichever second these two start.
+        for second in range(now := int(time.time()), now + 300):
+            name = time.strftime("bundles/%Y%m%d-%H%M%S-n-7", time.gmtime(second))
+            (self.work / name).mkdir(parents=True)
+        runs = [subprocess.Popen([HARNESS, "run", "--seed=7", path], cwd=self.work,
+                                 stdout=subprocess.DEVNULL) for _ in range(2)]
+        for run in runs:
+            run.wait()
+        self.assertEqual(len(list(self.work.glob("bundles/*-n-7-[23]/result.json"))), 2)
+        self.assertEqual(list(self.work.glob("bundles/*-n-7/*")), [])
 
     def test_a_part_of_a_suite_can_be_selected(self):
         self.write(RESILIENCE + '[load]\ndurability = "process"\n[phases]\n'
