@@ -36,10 +36,9 @@ void read_action_keys(TomlTable& table, Step& step) {
     if (is(kCreateTopics)) count("topics", step.topics, kMaxStepPartitions);
     if (is(kCreateTopics, kProduce, kConsume, kTransact, kCommit))
         count("partitions", step.partitions, kMaxStepPartitions);
-    if (is(kProduce, kTransact, kCommit)) {
+    if (is(kProduce, kTransact, kCommit))
         count("request_partitions", step.request_partitions, kMaxStepPartitions);
-        step.repeat = table.flag("repeat", step.repeat);
-    }
+    if (is(kProduce, kConsume, kTransact, kCommit)) step.repeat = table.flag("repeat", step.repeat);
     if (is(kProduce, kTransact)) step.batch_bytes = table.bytes("batch_bytes", step.batch_bytes);
     if (is(kProduce)) count("in_flight", step.in_flight, kMaxInFlight);
     if (is(kProduce)) count("consumers", step.consumers, kMaxConnections);
@@ -92,6 +91,8 @@ void check_step(const Step& step, std::uint64_t partitions, TomlTable& table) {
         table.problem("repeat", "needs duration or until, and cannot be combined with count");
     if (step.repeat && step.clients > 0 && step.action == StepAction::kProduce)
         table.problem("repeat", "cannot be combined with clients");
+    if (step.repeat && step.max_bytes > 0)
+        table.problem("repeat", "cannot be combined with max_bytes");
     if (!step.until.empty()) {
         if (const auto condition = parse_metric_limit(step.until); !condition)
             table.problem("until", condition.error().message);

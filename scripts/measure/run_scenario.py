@@ -15,28 +15,27 @@ import sys
 import tempfile
 import tomllib
 from contextlib import ExitStack
-from dataclasses import asdict
 from math import ceil
 from pathlib import Path
 from typing import Any
 
-from script_results import RESULTS, read_rows
+from script_results import RESULTS, print_results, read_rows
 
 ROOT = Path(__file__).resolve().parents[2]
 BROKER, TOPIC = "system.*.settings.broker.", "row.*.steps.create-topics."
 MISSED_LIMIT = 13
 RECORD_BYTES = 600  # The size of the smallest prepared batch.
 # Rows and steps are selected by name, so that a new row in a scenario does not redirect a flag.
-REWRITE, REPLICAS, BUDGET = "row.rewrite: ", "row.segment replicas.", "row.memory budget."
+REWRITE, REPLICAS = "row.rewrite: ", "row.segment replicas."
 IDLE, REPLACE = "row.idle: many partitions.steps.", "row.replace a broker."
-ROLLING, CREATE = "row.rolling restart.steps.", "steps.create-topics.partitions"
+CREATE = "steps.create-topics.partitions"
 
 # For each script: its scenarios, its rows, and the keys that each flag sets, separated by "|".
 # "KEY*N" multiplies the value, and "KEY+s" appends a unit.  A flag without a key is handled below.
 SCRIPTS: dict[str, tuple[str, str, dict[str, str]]] = {
     "event_loops": ("event-loops", "", {
         "loops": "", "workloads": "", "rounds": "repetitions",
-        "seconds": "step_defaults.produce.duration+s",
+        "seconds": "step_defaults.produce.duration+s|row.tls.steps.consume.duration+s",
         "clients": "step_defaults.produce.connections|step_defaults.consume.connections"}),
     "cpu_loads": ("cpu-loads", "", {
         "loops": "", "kafka": "", "baseline": "", "libs": "", "client": "", "scale": "",
@@ -52,12 +51,6 @@ SCRIPTS: dict[str, tuple[str, str, dict[str, str]]] = {
     "segment_replicas": ("storage", "segment replicas", {
         "replicas": "", "partitions": REPLICAS + CREATE,
         "ring-size": REPLICAS + "settings.broker.ring_size_bytes"}),
-    "memory_budget": ("storage", "memory budget", {
-        "clients": f"{BUDGET}steps.slow consumers.connections|"
-                   f"{BUDGET}steps.producers of 1 MB.connections|"
-                   f"{BUDGET}steps.producers of 1 MB.count",
-        "partitions": BUDGET + CREATE, "batch-bytes": BUDGET + "steps.backlog.batch_bytes",
-        "memory-budget": BUDGET + "settings.broker.memory_budget", "data-limit-mib": ""}),
     "failover": ("partitions", "failover", {
         "partitions": "row.failover." + CREATE, "kills": "repetitions", "busy-loops": ""}),
     "restart": ("partitions", "restart", {"partitions": "row.restart." + CREATE}),
@@ -75,16 +68,9 @@ SCRIPTS: dict[str, tuple[str, str, dict[str, str]]] = {
     "consumer_groups": ("coordinators", "groups", {
         "groups": "step_defaults.commit.clients", "partitions": "row.groups." + CREATE,
         "brokers": "", "idle-partitions": "", "commits": ""}),
-    "transactional_ids": ("coordinators", "ids*", {
-        "ids": "row.*.steps.init-transactions.count", "brokers": "",
-        "open-transactions": "step_defaults.init-transactions.open"}),
     "large_group": ("coordinators", "members*", {
         "members": "step_defaults.join-group.count", "topics": "", "partitions": "",
         "brokers": ""}),
-    "rolling_restart": ("cluster", "rolling restart", {
-        "partitions": f"{ROLLING}create-topics.partitions*2|{ROLLING}after n1.partitions|"
-                      f"{ROLLING}after n2.partitions|{ROLLING}settle.partitions",
-        "rounds": "repetitions", "settle": ROLLING + "settle.duration+s"}),
     "zones": ("cluster", "{what}", {"partitions": TOPIC + "partitions"}),
     "processor_time": ("cluster", "large batches*", {}),
     "three_copies": ("cluster disk-limit", "*three*", {}),
@@ -97,14 +83,22 @@ SCRIPTS: dict[str, tuple[str, str, dict[str, str]]] = {
 }
 FLAG_KINDS: dict[str, dict[str, Any]] = {
     "loops": {"nargs": "+"}, "workloads": {"nargs": "+"}, "flag": {"action": "append"},
-    "memory-budget": {"default": "auto"}, "idle-partitions": {"default": "10000"},
-    "commits": {"default": "3000"},
+    "idle-partitions": {"default": "10000"}, "commits": {"default": "3000"},
+    "client": {"help": "the walrus-harness program that generates the load"},
     "kafka": {"action": "store_true"}, "stalls": {"action": "store_const", "const": "true"}}
 OBJECT_STORAGE_ROWS = ["produce", "read", "quiet", "restore"]
 OBJECT_STORAGE_FLAG_KINDS: dict[str, dict[str, Any]] = {
     "only": {"nargs": "+", "choices": OBJECT_STORAGE_ROWS, "default": OBJECT_STORAGE_ROWS},
     "seconds": {"default": "20"}, "gigabytes": {"nargs": "+", "type": float, "default": [1, 10]},
     "idle-bucket": {"action": "store_true"}}
+
+
+def is_harness(program: str) -> bool:
+    try:
+        command = [os.path.abspath(program), "run", "--help"]
+        return b"--no-gate" in subprocess.run(command, capture_output=True, check=False).stdout
+    except OSError:
+        return False
 
 
 def parse_options(script: str) -> dict[str, Any]:
@@ -130,10 +124,12 @@ def parse_options(script: str) -> dict[str, Any]:
     parser.add_argument("-o", "--output", choices=("text", "json"), default="text")
     for flag, keys in flags.items():
         effect = f"sets {keys.replace('|', ' and ')}" if keys else None
-        parser.add_argument(f"--{flag}", dest=flag, help=effect, **kinds.get(flag, {}))
+        keywords: dict[str, Any] = {"help": effect}
+        parser.add_argument(f"--{flag}", dest=flag, **(keywords | kinds.get(flag, {})))
     options = vars(parser.parse_args())
-    if options.get("client"):
-        print("warning: --client has no effect, because the harness is the client", file=sys.stderr)
+    if options.get("client") and not is_harness(options["client"]):
+        parser.error(f"--client: {options['client']} is not a walrus-harness program; the harness "
+                     "has replaced walrus-cpu-load, so pass a harness or omit the flag")
     return options
 
 
@@ -161,9 +157,6 @@ def counts_of(script: str, options: dict[str, Any]) -> dict[str, float]:
     if script == "replace_broker":
         total_bytes = float(options["megabytes"] or 1000) * 1e6
         return {"replace a broker.steps.fill": total_bytes / batch_bytes / min(partitions, 50)}
-    if script == "memory_budget":
-        batches = 1e6 / batch_bytes if options["batch-bytes"] else 1
-        return {"memory budget.steps.backlog": batches * ceil(int(options["partitions"] or 1) / 50)}
     if not options.get("scale"):
         return {}
     scenario = tomllib.loads((ROOT / "scenarios/capacity/cpu-loads.toml").read_text())
@@ -204,8 +197,8 @@ def overrides_of(script: str, options: dict[str, Any]) -> list[str]:
     if get("brokers"):
         changes.append(f"system.*.settings.nodes={options['brokers']}")
         changes += ["row.*.durability=disk"] * (options["brokers"] == "1")
-    if get("ids") and not get("open-transactions"):
-        changes.append(f"step_defaults.init-transactions.open={min(1000, int(options['ids']))}")
+    if script == "event_loops" and get("seconds"):
+        changes.append("row.tls.steps.consume.repeat=true")
     if script == "large_group":
         topics = int(get("topics") or 1000)
         partitions = topics * int(get("partitions") or 2)
@@ -258,13 +251,9 @@ def write_wrapper(path: Path, commands: str) -> str:
     return str(path)
 
 
-def wrap_servers(options: dict[str, Any], harness: Path, stack: ExitStack) -> None:
-    """Applies the flags that concern the process of the broker or of MinIO."""
+def wrap_minio(options: dict[str, Any], stack: ExitStack) -> None:
+    """Applies the flags that concern the process of MinIO."""
     directory = Path(stack.enter_context(tempfile.TemporaryDirectory()))
-    if limit_mib := options.get("data-limit-mib"):
-        walrusd = Path(options["walrusd"] or harness.parent / "../walrus/node/walrusd").resolve()
-        command = shlex.join(["prlimit", f"--data={int(limit_mib) << 20}", str(walrusd)])
-        options["walrusd"] = write_wrapper(directory / "walrusd", f'exec {command} "$@"')
     minio, move = shutil.which("minio"), ""
     if not minio or not (options.get("bucket-dir") or options.get("idle-bucket")):
         return
@@ -284,13 +273,8 @@ def report(script: str, options: dict[str, Any], bundle: Path, codes: set[int]) 
     failures = codes - {0, MISSED_LIMIT}
     is_complete = script in RESULTS and not failures
     results = list(RESULTS[script](read_rows(bundle), options)) if is_complete else []
-    if options["output"] == "json":
-        named = [{**asdict(result), "met": result.is_met()} for result in results]
-        print(json.dumps(named + results_of(bundle), indent=2))
-    else:
-        print("", *(result.text() for result in results), sep="\n")
-    is_met = MISSED_LIMIT not in codes and all(result.is_met() for result in results)
-    return max(failures, default=0 if is_met else 1)
+    code = print_results(results, options["output"], results_of(bundle))
+    return max(failures, default=1 if MISSED_LIMIT in codes else code)
 
 
 def main() -> int:
@@ -300,12 +284,14 @@ def main() -> int:
     options = parse_options(script)
     os.environ["PATH"] += f":{ROOT}/build/tools"  # scripts/setup.sh puts MinIO there.
     harness = os.environ.get("WALRUS_HARNESS", ROOT / "build/gate/harness/walrus-harness")
+    if options.get("client"):
+        harness = os.path.abspath(options["client"])
     if not Path(harness).exists():
         sys.exit(f"{harness} does not exist; build it with: cmake --preset gate && "
                  "cmake --build --preset gate --target walrus-harness")
     bundle, codes = Path(tempfile.mkdtemp(prefix=f"walrus-{script}-")), set()
     with ExitStack() as stack:
-        wrap_servers(options, Path(harness), stack)
+        wrap_minio(options, stack)
         for _ in range(int(options.get("busy-loops") or 0)):
             loop = stack.enter_context(subprocess.Popen(["sh", "-c", "while :; do :; done"]))
             stack.callback(loop.kill)

@@ -1,8 +1,8 @@
 """Computes the named results of each measuring script from the steps of its scenario."""
 
 import json
-from collections.abc import Callable, Iterator
-from dataclasses import dataclass
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import asdict, dataclass
 from pathlib import Path
 from statistics import median
 from typing import Any
@@ -13,7 +13,7 @@ Options = dict[str, Any]
 
 @dataclass(frozen=True)
 class Result:
-    """`target` is the highest value that meets it.  `value` is None if no step measures it."""
+    """`target` is the highest value that meets it.  `value` is None after a division by 0."""
 
     name: str
     value: float | None
@@ -29,6 +29,16 @@ class Result:
         if self.target is not None and self.value is not None:
             value += f", target {self.target:,g}: {'met' if self.is_met() else 'MISSED'}"
         return f"{self.name}: {value}" + f" ({self.note})" * bool(self.note)
+
+
+def print_results(results: list[Result], output: str, more: Sequence[dict[str, Any]] = ()) -> int:
+    """Prints the results as "text", or as "json" with `more`.  Returns 1 if a target is missed."""
+    if output == "json":
+        named = [{**asdict(result), "met": result.is_met()} for result in results]
+        print(json.dumps([*named, *more], indent=2))
+    else:
+        print("", *(result.text() for result in results), sep="\n")
+    return 0 if all(result.is_met() for result in results) else 1
 
 
 class Steps:
@@ -147,29 +157,6 @@ def segment_replicas(rows: Rows, options: Options) -> Iterator[Result]:
                      "MiB", 1024 * scale)
 
 
-def memory_budget(rows: Rows, _: Options) -> Iterator[Result]:
-    (steps,) = rows.values()
-    budget_mib = steps.highest("wait", "memory_budget_bytes") / MIB
-    peak = steps("slow consumers", "peak_memory_bytes")
-    left = steps("wait", "memory_bytes") - steps("create-topics", "memory_bytes")
-    yield Result("memory budget", budget_mib, "MiB")
-    yield Result("peak memory with slow consumers", peak / MIB, "MiB", budget_mib)
-    yield Result("growth with slow consumers", (peak - steps("backlog", "memory_bytes")) / MIB,
-                 "MiB", 512)
-    yield Result("round trip at the tail meanwhile", None, "ms")
-    yield Result("consumers that got an empty response", None, "")
-    yield Result("peak memory with producers of 1 MB",
-                 steps("producers of 1 MB", "peak_memory_bytes") / MIB, "MiB", budget_mib)
-    yield Result("producers that got an error", 0, "", 0, "an error that persists fails the run")
-    yield Result("one consumer that catches up",
-                 steps.per("one consumer", "bytes", "time_ns") * SECOND / MIB, "MiB/s")
-    yield Result("CPU time for that", steps.per("one consumer", "cpu_ns", "bytes") * 2**30 / SECOND,
-                 "s/GiB")
-    yield Result("growth 12 s after the clients left", left / MIB, "MiB", 64)
-    yield Result("connections closed as stalled",
-                 steps.highest("wait", "memory_stalled_connections_closed_total"), "", 0)
-
-
 def failover(rows: Rows, options: Options) -> Iterator[Result]:
     (steps,) = rows.values()
     is_quiet = int(options["busy-loops"] or 0) == 0
@@ -247,20 +234,6 @@ def consumer_groups(rows: Rows, options: Options) -> Iterator[Result]:
         yield Result("the same beside idle partitions", ratio(beside, alone), "times", 1.2)
 
 
-def transactional_ids(rows: Rows, options: Options) -> Iterator[Result]:
-    steps, expiry = rows.values()
-    growth = steps("init-transactions", "memory_bytes") - steps("create-topics", "memory_bytes")
-    yield steps.stall("longest stall: creation", "init-transactions")
-    yield Result("evicted ids",
-                 steps.highest("describe-transactions", "transactional_id_evictions_total"),
-                 "ids", 0)
-    yield Result("memory per id", growth / int(options["ids"] or 10**6), "bytes")
-    yield steps.stall("longest stall: list, describe and metrics", "describe-transactions")
-    yield steps.stall("longest stall: controller change", "describe after the kill")
-    yield Result("first request to the new controller", None, "s")
-    yield expiry.stall("longest stall: expiration", "wait")
-
-
 def large_group(rows: Rows, options: Options) -> Iterator[Result]:
     (names, pattern, classic), members = rows.values(), int(options["members"] or 1000)
     yield classic.stall("classic: stall", "join-group")
@@ -275,19 +248,9 @@ def large_group(rows: Rows, options: Options) -> Iterator[Result]:
                  "a disturbed member fails the run")
 
 
-def rolling_restart(rows: Rows, options: Options) -> Iterator[Result]:
-    (steps,) = rows.values()
-    added = median(steps.rises("produce", "settle", "segments"))
-    yield Result("most segments added to a written partition", None, "segments")
-    yield Result("mean of the written partitions", added / int(options["partitions"] or 100),
-                 "segments", note="including the segments added to as many idle partitions")
-    yield Result("most segments added to an idle partition", None, "segments")
-
-
 RESULTS: dict[str, Callable[[Rows, Options], Iterator[Result]]] = {
     "event_loops": event_loops, "cpu_loads": cpu_loads, "wal_rewrite": wal_rewrite,
     "memory_slopes": memory_slopes, "segment_replicas": segment_replicas,
-    "memory_budget": memory_budget, "failover": failover, "restart": restart,
+    "failover": failover, "restart": restart,
     "idle_partitions": idle_partitions, "replace_broker": replace_broker,
-    "consumer_groups": consumer_groups, "transactional_ids": transactional_ids,
-    "large_group": large_group, "rolling_restart": rolling_restart}
+    "consumer_groups": consumer_groups, "large_group": large_group}

@@ -32,6 +32,10 @@ public:
             }));
             call_.completed(now_ns() - begin_ns, bytes_);
             if (++fetches == call_.step.count) break;
+            if (call_.step.repeat && call_.step.action == harness::StepAction::kConsume) {
+                if (call_.stop.stop_requested()) break;
+                if (has_caught_up()) start_over();
+            }
             total_bytes += bytes_;
             if (call_.step.max_bytes > 0 && total_bytes >= call_.step.max_bytes) break;
             if (bytes_ > 0 || is_growing) progress_ns = now_ns();
@@ -55,6 +59,12 @@ private:
         for (std::uint32_t i = 0; i < partitions_of(call_); ++i)
             if (offsets_[i] < state_.ends[i]) return false;
         return true;
+    }
+
+    // Makes the next fetch read every partition from its start, in the same sessions.
+    void start_over() {
+        offsets_.assign(offsets_.size(), 0);
+        for (auto& [broker, session] : sessions_) session.advanced = session.partitions;
     }
 
     Status open_sessions() {
