@@ -34,10 +34,10 @@ std::string_view missing_for_measure(AvailabilityMeasure measure,
                                      const AvailabilityLimits& limits) {
     using enum AvailabilityMeasure;
     if (measure == kReadGap && scenario.load.stream.consumers == 0) {
-        return "needs a consumer: set consumers under [load]";
+        return "needs a consumer: set consumers in the workload";
     }
     if (measure == kCommitGap && scenario.load.readers == 0) {
-        return "needs a consumer group: set groups under [load]";
+        return "needs a consumer group: set groups in the workload";
     }
     if (measure == kCatchUp &&
         std::ranges::count(scenario.faults, FaultKind::kLoadBurst, &FaultPlan::kind) == 0) {

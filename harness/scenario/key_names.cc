@@ -17,6 +17,8 @@ constexpr auto kKeyAliases = std::to_array<std::pair<std::string_view, std::stri
     {"warm_up", "warmup"},
     {"in_flight", "outstanding"},
     {"compressible", "compressible_percent"},
+    {"record_bytes", "payload_bytes"},
+    {"max_record_bytes", "payload_bytes_max"},
     {"patience", "timeout_multiplier"},
 });
 

@@ -146,10 +146,10 @@ void read_load_groups(TomlTable& table, ResilienceLoad& load) {
     }
 }
 
-void read_load(const toml::table* node, ResilienceLoad& load, ResiliencePhases& phases,
-               Problems& problems) {
+void read_load(const toml::table* node, std::string_view name, ResilienceLoad& load,
+               ResiliencePhases& phases, Problems& problems) {
     if (node == nullptr) return;
-    TomlTable table(*node, "[load]", problems);
+    TomlTable table(*node, fmt::format("[{}]", name), problems);
     const auto durability = read_durability(table);
     load.durability = durability.value_or(load.durability);
     load.has_default_durability = !durability;
@@ -243,7 +243,8 @@ void read_fault(const toml::table& node, ResilienceScenario& scenario, Problems&
     TomlTable table(node, "[[fault]]", problems);
     FaultPlan plan;
     plan.line = table.line();
-    if (!table.has("kind")) table.problem("kind", "is required");
+    // The error for the unknown key "type" already names "kind".
+    if (!table.has("kind") && !table.has("type")) table.problem("kind", "is required");
     plan.kind = enumerator(table, "kind", plan.kind, kFaultKinds, fault_name);
     read_fault_target(table, plan);
     plan.at_ns = table.duration_ns("at", plan.at_ns);
@@ -353,7 +354,8 @@ ResilienceScenario read_resilience(const toml::table& root, const std::string& p
                  [&](TomlTable& system, const std::string& name) {
                      read_system_details(system, name, scenario);
                  });
-    read_load(table.table("load"), scenario.load, scenario.phases, problems);
+    read_load(table.table("load"), key_as_written(root, "load"), scenario.load, scenario.phases,
+              problems);
     scenario.load.stream.payload_file = find_payload_file(scenario.load.stream.payload_file, path);
     read_churn(table.table("churn"), scenario.load.churn, problems);
     read_phases(table.table("phases"), scenario.phases, problems);
@@ -517,7 +519,7 @@ Status check_client_library(const ResilienceLoad& load, const SystemSpec& system
     if (SettingsReader(system.settings).text(kClientLibrary, "") != "java") return {};
     if (load.readers > 0 && !load.churn.any()) return {};
     return Error{Errc::kUnsupported,
-                 "client_library = \"java\" needs groups = 1 or more under [load], and does not "
+                 "client_library = \"java\" needs groups = 1 or more in the workload, and does not "
                  "support [churn]"};
 }
 
@@ -547,7 +549,7 @@ Status check_against(const ResilienceScenario& scenario, const Registry& registr
     std::error_code error;
     if (!file.empty() && !std::filesystem::is_regular_file(file, error)) {
         problems.push_back(
-            fmt::format("{}: [load] payload_file: there is no file {}", scenario.path, file));
+            fmt::format("{}: payload_file: there is no file {}", scenario.path, file));
     }
     for (const SystemSpec& system : scenario.systems) {
         if (!check_present(system, registry)) continue;  // It is skipped, loudly.

@@ -159,7 +159,8 @@ void read_row(const toml::table& node, const WorkloadSweep& defaults,
     read_steps(table, step_defaults, row, problems);
     if (!table.has("systems"))
         for (const SystemSpec& system : scenario.systems) row.systems.push_back(system.name);
-    WorkloadSweep sweep = read_workload(table.table("workload"), "[[row]] workload",
+    WorkloadSweep sweep = read_workload(table.table("workload"),
+                                        fmt::format("[[row]] {}", key_as_written(node, "workload")),
                                         row.steps.empty() ? defaults : WorkloadSweep{}, problems);
     if (durability) sweep.durability = durability;
     if (!sweep.durability) sweep.durability = defaults.durability;
@@ -188,8 +189,9 @@ Scenario read_scenario(const toml::table& root, const std::string& path, Problem
     scenario.seed = table.count("seed", scenario.seed, 0, INT64_MAX);
     scenario.repetitions = static_cast<std::uint32_t>(
         table.count("repetitions", scenario.repetitions, 1, kMaxRepetitions));
-    const WorkloadSweep defaults =
-        read_workload(table.table("workload"), "[workload]", WorkloadSweep{}, problems);
+    const WorkloadSweep defaults = read_workload(
+        table.table("workload"), fmt::format("[{}]", key_as_written(root, "workload")),
+        WorkloadSweep{}, problems);
     const StepDefaults step_defaults = read_step_defaults(table.table("step_defaults"), problems);
     read_conditions(table, scenario);
     read_systems(table, scenario.systems, problems);

@@ -4,10 +4,14 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <array>
 #include <optional>
+#include <span>
+#include <utility>
 
 #include "harness/driver/settings.h"
 #include "harness/scenario/expectation.h"
+#include "walrus/base/text.h"
 
 namespace walrus::harness {
 namespace {
@@ -55,6 +59,65 @@ std::optional<std::int64_t> whole_number_of(std::string_view key, const toml::no
     const auto count = parse_whole_count(text);
     if (!count) return std::nullopt;
     return static_cast<std::int64_t>(*count);
+}
+
+// Each key, and the names that other tools have for it.  These names are suggested, not accepted.
+constexpr auto kKeySynonyms = std::to_array<std::pair<std::string_view, std::string_view>>({
+    {"payload_bytes",
+     "record_size message_size messageSize message_bytes payload_size value_size size"},
+    {"rate_per_s", "throughput producerRate producer_rate records_per_second qps"},
+    {"producers", "clients threads concurrency num_producers producersPerTopic"},
+    {"partitions", "num_partitions partition_count partitionsPerTopic"},
+    {"groups", "consumer_groups subscriptionsPerTopic"},
+    {"duration", "time runtime length for"},
+    {"repetitions", "runs iterations repeat"},
+    {"kind", "type action"},
+    {"driver", "type kind"},
+    {"settings", "config options properties"},
+    {"title", "description"},
+    {"at", "after start when time"},
+    {"every", "interval period"},
+    {"times", "count repeat repetitions"},
+    {"target", "node nodes broker brokers"},
+});
+
+// Each common driver setting, and the keys that are probably meant as that setting.
+constexpr auto kSettingSynonyms = std::to_array<std::pair<std::string_view, std::string_view>>({
+    {"nodes", "nodes brokers"},
+    {"replication", "replication replicas replication_factor"},
+    {"address", "address bootstrap_servers"},
+    {"compression", "compression"},
+    {"client_library", "client_library"},
+});
+
+bool is_listed_key(std::string_view key, std::string_view names) {
+    return std::ranges::any_of(split_words(std::string(names)),
+                               [&](const auto& name) { return is_same_key(name, key); });
+}
+
+// Returns the end of the error for an unknown key: the key that was meant, or where it belongs.
+std::string unknown_key_advice(std::string_view key, std::string_view where,
+                               std::span<const std::string_view> known) {
+    for (const auto& [meant, names] : kKeySynonyms) {
+        if (is_listed_key(key, names) && std::ranges::find(known, meant) != known.end())
+            return fmt::format(" (did you mean \"{}\"?)", meant);
+    }
+    const bool is_outer = where == "scenario" || where == "[[system]]" || where == "[[row]]";
+    const bool is_load = where.find("load") != std::string_view::npos;
+    for (const auto& [setting, names] : kSettingSynonyms) {
+        if ((is_outer || is_load) && is_listed_key(key, names))
+            return fmt::format("; it is a driver setting, so write settings.{} under [[system]]",
+                               setting);
+    }
+    if (is_outer && is_listed_key(key,
+                                  "topics partitions producers consumers groups rate payload_bytes "
+                                  "duration warmup durability keys transaction"))
+        return "; it belongs in the workload table";
+    if (where != "scenario" && (is_outer || is_load) &&
+        is_listed_key(key, "seed repetitions network disk_model"))
+        return "; it belongs at the top of the file, before the first table";
+    return did_you_mean(key, known) +
+           (where == "[[system]]" ? "; write a driver setting as settings.NAME" : "");
 }
 
 }  // namespace
@@ -234,7 +297,7 @@ void TomlTable::finish() {
         }
         problems_.add(key.source().begin.line,
                       fmt::format("{}: unknown key \"{}\"{}", where_, key.str(),
-                                  did_you_mean(key.str(), known)));
+                                  unknown_key_advice(written, where_, known)));
     }
 }
 
