@@ -1,10 +1,13 @@
 #include "harness/cli/bundle_commands.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <CLI/CLI.hpp>
 #include <cstdio>
+#include <filesystem>
 #include <nlohmann/json.hpp>
+#include <set>
 
 #include "harness/cli/prover.h"
 #include "harness/driver/file_descriptor.h"
@@ -166,6 +169,42 @@ std::string share_problem(const std::string& text, double& share) {
     return ok ? "" : "must be a fraction between 0 and 1, such as 5% or 0.05";
 }
 
+// Fails with advice if `directory` is not a bundle, but other output of the harness.
+Status reject_other_output(const std::filesystem::path& directory) {
+    std::error_code ignored;
+    const auto has = [&](const std::filesystem::path& name) {
+        return std::filesystem::exists(directory / name, ignored);
+    };
+    if (directory.empty() || has("result.json") || has("manifest.json")) return {};
+    std::string_view what;
+    std::vector<std::string> advice;
+    const auto advise = [&](const char* name, std::string_view source, std::string_view step) {
+        if (!has(name)) return;
+        what = source;
+        advice.push_back(fmt::format("{} {}", step, (directory / name).string()));
+    };
+    constexpr std::string_view kExplore = "the output directory of explore";
+    advise("gate.json", "the output directory of gate", "For the results, read comment.md or");
+    advise("crash-points.html", kExplore, "For the report, open");
+    advise("finding-1", kExplore, "To replay a finding: walrus-harness explore --replay");
+    advise("failure.toml", kExplore, "To reproduce the failure: walrus-harness run");
+    if (has("state.json") && has("calls.txt")) {
+        what = "a finding of explore";
+        advice.push_back("To replay it: walrus-harness explore --replay " + directory.string());
+    }
+    std::set<std::string> bundles;
+    for (const auto& entry : std::filesystem::directory_iterator(directory, ignored)) {
+        if (has(entry.path().filename() / "result.json")) bundles.insert(entry.path().string());
+    }
+    if (!bundles.empty())
+        advice.push_back("Pass one of the bundles in it, such as " + *bundles.begin());
+    if (advice.empty()) return {};
+    return Error{
+        Errc::kNotFound,
+        fmt::format("{} is {}, not a bundle with a result.json\n  {}", directory.string(),
+                    what.empty() ? "a directory of bundles" : what, fmt::join(advice, "\n  "))};
+}
+
 }  // namespace
 
 struct BundleCommands::Arguments {
@@ -240,6 +279,12 @@ bool BundleCommands::selected() const {
 }
 
 ExitCode BundleCommands::run(Output output) const {
+    for (const std::string* path : {&arguments_->bundle, &arguments_->before, &arguments_->after}) {
+        if (const Status status = reject_other_output(*path); !status) {
+            complain(status.error());
+            return ExitCode::kUsage;
+        }
+    }
     if (app_.got_subcommand(arguments_->report)) return arguments_->run_report(output);
     if (app_.got_subcommand(arguments_->verify)) return arguments_->run_verify(output);
     return arguments_->run_compare(output);

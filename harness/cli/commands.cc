@@ -22,6 +22,7 @@
 #include "harness/cli/scenario_selection.h"
 #include "harness/driver/external_cluster.h"
 #include "harness/driver/settings.h"
+#include "harness/gate/gate_row.h"
 #include "harness/metrics/paced_clock.h"
 #include "harness/report/bundle.h"
 #include "harness/report/expectations.h"
@@ -404,6 +405,16 @@ Result<std::string> validate_file(const RunArguments& arguments, const std::stri
                      path + ": --set applies to scenarios, not to driver files"};
     if (*kind == DocumentKind::kDriver) return validate_driver_file(path, registry);
     const auto task = load_task(arguments, path, *kind, registry);
+    if (!task && *kind == DocumentKind::kMeasure &&
+        task.error().message.find("{side}") != std::string::npos) {
+        auto gated = load_scenario(path, arguments.overrides, arguments.omb);
+        if (!gated) return gated.error();
+        const Build any_build{.typed = "", .commit = "", .place = "/SIDE"};
+        for (SystemSpec& system : gated->systems)
+            system = system_on(system, any_build).value_or(system);
+        WALRUS_RETURN_IF_ERROR(check_against(*gated, registry));
+        return std::string("only for gate, which replaces {side}");
+    }
     if (!task) return task.error();
     if (!task->why_only_explore.empty())
         return fmt::format("only for explore; run rejects it: {}", task->why_only_explore);

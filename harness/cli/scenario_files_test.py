@@ -120,6 +120,41 @@ class Reference(FileCase):
         self.assert_documented("OpenMessaging workloads", keys)
 
 
+class Advice(FileCase):
+    def test_an_error_names_the_table_as_written(self):
+        for scenario in (BENCHMARK, RESILIENCE):
+            for table in ("[load]", "[workload]"):
+                self.assertIn(f'{table}: unknown key "record_size" (did you mean "payload_bytes"?)',
+                              self.validate(f"{scenario}{table}\nrecord_size = 100\n"))
+
+    def test_a_misplaced_key_is_told_its_place(self):
+        output = self.validate(RESILIENCE + "nodes = 3\nrate = 5\nseed = 1\n")
+        for advice in ("settings.nodes under [[system]]", "workload table", "top of the file"):
+            self.assertIn(advice, output)
+
+    def test_a_synonym_draws_one_error(self):
+        output = self.validate(RESILIENCE + '[[fault]]\ntype = "kill"\nafter = "1s"\n')
+        self.assertEqual([line.split()[-1] for line in output.splitlines()], ['"at"?)', '"kind"?)'])
+
+    def test_the_name_of_a_flag_is_accepted(self):
+        load = '[load]\nrecord-bytes = 100\nmax-record-bytes = "1KiB"\n'
+        self.assertIn(": ok", self.validate(BENCHMARK + load))
+
+    def test_side_is_valid_and_hides_no_other_error(self):
+        text = BENCHMARK.replace('"file"', '"command"\nsettings.library = "{side}/a {data}"\n'
+                                 'settings.durability.process = ""')
+        self.assertIn("ok (only for gate", self.validate(text))
+        self.assertIn("unknown placeholder {dta}", self.validate(text.replace("{data}", "{dta}")))
+
+    def test_the_output_of_explore_is_not_taken_for_a_bundle(self):
+        page = self.write("", "crash-points.html")
+        (self.work / "finding-1").mkdir()
+        for subcommand in ("report", "verify"):
+            output = harness(subcommand, self.work)
+            for advice in ("directory of explore", str(page), f"--replay {self.work}/finding-1"):
+                self.assertIn(advice, output)
+
+
 class Reading(FileCase):
     def test_the_yaml_suffix_may_have_any_case(self):
         for name in ("w.YAML", "w.Yml"):
