@@ -153,7 +153,7 @@ TEST(GateResultTest, WithoutALossTheCommentSaysSoInItsFirstLine) {
 
 TEST(GateResultTest, KnownErrorsStandBesideEachRow) {
     GatedRow row = row_with(GateVerdict::kNoRegression, 0);
-    EXPECT_THAT(gate_text(result_with({row})),
+    EXPECT_THAT(gate_markdown(result_with({row})),
                 HasSubstr("regressions of 5 % or more were detectable"));
     row.calibration = {.false_alarms = 0.001,
                        .finds_loss = 0.08,
@@ -164,6 +164,15 @@ TEST(GateResultTest, KnownErrorsStandBesideEachRow) {
     EXPECT_THAT(gate_text(result_with({row})),
                 HasSubstr("8 %; 0.1 % false alarms; an injected 15 % slowdown (a 14 % "
                           "regression) was detected in 97 % of trials"));
+}
+
+TEST(GateResultTest, TheTerminalStatesEachReasonOnceBelowTheTable) {
+    GatedRow row = row_with(GateVerdict::kInconclusive, 0);
+    row.outcome.why = "the time budget ended";
+    const std::string text = gate_text(result_with({row, row}));
+    EXPECT_THAT(text, HasSubstr("inconclusive (1) 5 %"));
+    EXPECT_THAT(text, HasSubstr("\n  (1) inconclusive: the time budget ended\n"));
+    EXPECT_EQ(text.find("budget"), text.rfind("budget"));
 }
 
 TEST(GateResultTest, NamesOfUsersStayText) {

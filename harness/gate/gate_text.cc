@@ -19,7 +19,8 @@ using Cells = std::vector<std::string>;
 struct Measured {
     Cells cells;  // Name, base, head, change, verdict.
     std::string errors;
-    bool notable = false;  // Not as it was, or not known.
+    std::string detectable = {};  // The short form of `errors`, for the terminal.
+    bool notable = false;         // Not as it was, or not known.
 };
 
 const Cells kTitles = {"", "base", "head", "change [95 %]", "verdict"};
@@ -31,6 +32,22 @@ std::string revision_text(const Build& build) {
                : fmt::format("{} ({})", build.typed, build.commit);
 }
 
+std::string detectable_text(const GatedRow& row) {
+    const Change& change = row.outcome.change;
+    if (row.calibration || change.pairs == 0) return known_errors(row);
+    if (change.sees_loss >= 1) return "none: " + known_errors(row);
+    return fmt::format("{:.0f} %", std::ceil(change.sees_loss * 100 - 1e-6));
+}
+
+// Returns the cells without the part of the verdict that the column of errors would repeat.
+Cells cells_without_errors(const Measured& line) {
+    Cells cells = line.cells;
+    const std::string repeated = "; " + line.errors;
+    const std::size_t at = cells.back().find(repeated);
+    if (!line.errors.empty() && at != std::string::npos) cells.back().erase(at, repeated.size());
+    return cells;
+}
+
 std::vector<Measured> rows_of(const GateResult& result) {
     std::vector<Measured> lines;
     for (const GatedRow& row : result.rows) {
@@ -38,6 +55,7 @@ std::vector<Measured> rows_of(const GateResult& result) {
         lines.push_back(
             {.cells = {row.name, middles.base, middles.head, change_text(row), verdict_of(row)},
              .errors = known_errors(row),
+             .detectable = detectable_text(row),
              .notable = row.outcome.verdict != GateVerdict::kNoRegression || !row.failed.empty() ||
                         !row.left_out.empty()});
     }
@@ -74,11 +92,20 @@ std::string markdown_table(const std::string& title, const std::vector<Measured>
     for (std::size_t i = 0; i < titles.size(); ++i) text += i >= 1 && i <= 3 ? "--:|" : "---|";
     text += "\n";
     for (const Measured& line : lines) {
-        Cells cells = line.cells;
+        Cells cells = with_errors ? cells_without_errors(line) : line.cells;
         if (with_errors) cells.push_back(line.errors);
         text += markdown_row(cells);
     }
     return text;
+}
+
+// Returns `text` up to its explanation.  If it has one, adds `text` to `notes` and refers to it.
+std::string with_footnote(const std::string& text, Cells& notes) {
+    const std::size_t end = text.find_first_of(":;");
+    if (end == std::string::npos) return text;
+    auto note = std::ranges::find(notes, text);
+    if (note == notes.end()) note = notes.insert(note, text);
+    return fmt::format("{} ({})", text.substr(0, end), note - notes.begin() + 1);
 }
 
 std::string terminal_table(const std::string& title, const std::vector<Measured>& lines,
@@ -86,12 +113,20 @@ std::string terminal_table(const std::string& title, const std::vector<Measured>
     if (lines.empty()) return "";
     std::vector<Cells> rows = {kTitles};
     rows[0][0] = title;
-    if (with_errors) rows[0].emplace_back(kErrorsTitle);
+    if (with_errors) rows[0].emplace_back("detectable");
+    Cells notes;
     for (const Measured& line : lines) {
-        rows.push_back(line.cells);
-        if (with_errors) rows.back().push_back(line.errors);
+        Cells& cells = rows.emplace_back(cells_without_errors(line));
+        cells.back() = with_footnote(cells.back(), notes);
+        if (with_errors) cells.push_back(with_footnote(line.detectable, notes));
     }
-    return "\n" + align_columns(rows, rows[0].size());
+    std::string text = "\n" + align_columns(rows, rows[0].size());
+    if (with_errors || !notes.empty()) text += "\n";
+    for (std::size_t i = 0; i < notes.size(); ++i)
+        text += fmt::format("  ({}) {}\n", i + 1, notes[i]);
+    if (with_errors)
+        text += "  detectable: the smallest regression that the gate finds with 90 % power\n";
+    return text;
 }
 
 // Returns a sentence for each expectation, followed by the notes.
