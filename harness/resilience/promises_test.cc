@@ -155,6 +155,18 @@ TEST_F(Promises, ThePageOfAStoreThatCannotReopenStartsWithItsError) {
     EXPECT_THAT(page, HasSubstr("not checked</i><small>no &lt;FUSE&gt;"));
 }
 
+TEST_F(Promises, ThePageMarksOnlyTheBrokenPromises) {
+    resume_at(2);
+    recover(3);
+    ProofResult result;
+    result.runs.push_back(judge_run("store", written_.done(), {}));
+    const std::string page = render_run_page(result);
+    using ::testing::ContainsRegex;
+    EXPECT_THAT(page, ContainsRegex("committed offsets</b></td><td[^<]*broken<small>lost-commit<"));
+    EXPECT_THAT(page, ContainsRegex("final kill</b></td><td[^<]*broken<small>lost-write<"));
+    EXPECT_THAT(page, HasSubstr("headers</b></td><td>checked"));
+}
+
 TEST(RecordFields, EachChangedFieldIsNamed) {
     ResilienceLoad load;
     load.stream.keys = 1;

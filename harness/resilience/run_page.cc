@@ -185,6 +185,69 @@ std::string checks_table(const PageRuns& runs) {
     return html + "</table></div>\n";
 }
 
+// Returns the name of the promise that an anomaly breaks.
+std::string_view promise_broken_by(AnomalyKind kind, const History& history) {
+    using enum AnomalyKind;
+    switch (kind) {
+        case kLostWrite:
+        case kDuplicate:
+        case kCorrupt:
+        case kPhantom:
+        case kReplicaDivergence: return "values";
+        case kNonmonotonicPoll:
+        case kInconsistentOffsets: return "order";
+        case kPollSkip:
+        case kUnseen:
+        case kStaleRead: return "delivery";
+        case kFailedVisible: return transactions_in(history) > 0 ? "transactions" : "values";
+        case kOpenVisible:
+        case kHalfTransaction: return "transactions";
+        case kRedelivery:
+        case kUnfinished: return "share_acknowledgements";
+        case kWrongKey: return "keys";
+        case kWrongHeader: return "headers";
+        case kWrongTimestamp: return "timestamps";
+        case kLostCommit:
+        case kPhantomCommit: return "committed_offsets";
+        case kLostOutput:
+        case kDuplicateOutput: return "exactly_once";
+    }
+    return "";
+}
+
+// Returns a cell that says whether the promise was checked, and which anomalies broke it.
+std::string promise_cell(const ProofRun& run, const PromiseCheck& promise) {
+    const HistoryVerdict& verdict = run.judgement.verdict;
+    const bool is_power_cut =
+        run.history.final_crash && run.history.final_crash->kind == "power-loss";
+    const bool has_final_loss = verdict.lost_in_final_crash > 0;
+    const bool is_final_crash = promise.name == (is_power_cut ? "final_power_cut" : "final_kill");
+    std::vector<std::string_view> anomalies;
+    bool is_allowed = true;
+    for (const AnomalyKind kind : verdict.found()) {
+        const bool is_final_loss =
+            is_final_crash && has_final_loss && kind == AnomalyKind::kLostWrite;
+        if (!is_final_loss && promise_broken_by(kind, run.history) != promise.name) continue;
+        anomalies.push_back(anomaly_name(kind));
+        is_allowed = is_allowed && is_expected(run, kind);
+    }
+    if (!anomalies.empty()) {
+        return toned_cell(
+            is_allowed ? Severity::kUnproven : Severity::kViolation,
+            fmt::format("{}broken<small>{}{}</small>", is_allowed ? "" : "&#10007; ",
+                        fmt::join(anomalies, ", "), is_allowed ? ", allowed by the scenario" : ""));
+    }
+    if (promise.is_checked && promise.name == "final_kill" && has_final_loss)
+        return toned_cell(Severity::kUnproven, "unknown<small>the power cut lost records</small>");
+    if (promise.is_checked && promise.name == "partitions" &&
+        verdict[AnomalyKind::kPhantom].count > 0)
+        return toned_cell(Severity::kUnproven,
+                          "unknown<small>a phantom may be a record of another partition</small>");
+    return fmt::format("<td>{}<small>{}</small></td>",
+                       promise.is_checked ? "checked" : "<i>not checked</i>",
+                       escape_xml(promise.detail));
+}
+
 // Returns a table that says which promises were checked for each system, or "" for an older bundle.
 std::string promises_table(const PageRuns& runs) {
     std::string head = "<tr><th>Promise</th>";
@@ -196,9 +259,7 @@ std::string promises_table(const PageRuns& runs) {
         for (std::size_t i = 0; i < promises.size(); ++i) {
             if (i == rows.size())
                 rows.push_back(fmt::format("<tr><td><b>{}</b></td>", promises[i].title));
-            rows[i] += fmt::format("<td>{}<small>{}</small></td>",
-                                   promises[i].is_checked ? "checked" : "<i>not checked</i>",
-                                   escape_xml(promises[i].detail));
+            rows[i] += promise_cell(*run, promises[i]);
         }
     }
     if (rows.empty()) return "";
