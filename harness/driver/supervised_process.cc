@@ -52,7 +52,7 @@ void write_report(int descriptor, const Report& report) {
     while (::write(descriptor, &report, sizeof report) < 0 && errno == EINTR) continue;
 }
 
-[[noreturn]] void execute_program(const Launch& launch, int failure_pipe) {
+[[noreturn, gnu::noinline]] void execute_program(const Launch& launch, int failure_pipe) {
     ::close(kReportDescriptor);
     if (launch.command.results >= 0) {
         ::setpgid(0, 0);
@@ -76,6 +76,16 @@ void write_report(int descriptor, const Report& report) {
     const int error_number = errno;
     write_report(failure_pipe, error_number);
     ::_exit(kSupervisorFailed);
+}
+
+// Starts the program, and returns its process id or -1.  vfork saves a second copy of the harness's
+// page tables.  The supervisor has one thread, and must wait for the exec anyway.
+[[gnu::noinline]] pid_t spawn_program(const Launch& launch, int failure_pipe) {
+    // NOLINTBEGIN(clang-analyzer-security.insecureAPI.vfork,clang-analyzer-unix.Vfork)
+    const pid_t pid = ::vfork();
+    if (pid == 0) execute_program(launch, failure_pipe);
+    // NOLINTEND(clang-analyzer-security.insecureAPI.vfork,clang-analyzer-unix.Vfork)
+    return pid;
 }
 
 // Kills the children of this process until it has none.  Their children become its own in turn.
@@ -133,9 +143,8 @@ ProcessExit await_program(pid_t program) {
     ::close_range(kReportDescriptor + 1, ~0U, 0);
     std::array<int, 2> failure_pipe{};
     if (::pipe2(failure_pipe.data(), O_CLOEXEC) != 0) ::_exit(kSupervisorFailed);
-    StartReport started{.pid = ::fork()};
+    StartReport started{.pid = spawn_program(launch, failure_pipe[1])};
     if (started.pid < 0) ::_exit(kSupervisorFailed);
-    if (started.pid == 0) execute_program(launch, failure_pipe[1]);
     ::close(failure_pipe[1]);
     ::close_range(STDIN_FILENO, kResultDescriptor, 0);
     if (!read_report(failure_pipe[0], started.error_number)) started.error_number = 0;

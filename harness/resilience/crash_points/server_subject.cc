@@ -115,14 +115,13 @@ public:
     std::string kill() override {
         if (system_ == nullptr) return "";
         const NodeFacts facts = node();
-        if (facts.pid > 0 && !has_ended(facts.pid)) {
-            const std::vector<pid_t> processes = process_tree(facts.pid);
-            for (const pid_t process : processes) ::kill(process, SIGKILL);
-            machine_clock().poll_until(kKillTimeoutNs, kExitPollNs,
-                                       [&] { return std::ranges::all_of(processes, has_ended); });
-        }
+        std::vector<pid_t> processes;
+        if (facts.pid > 0 && !has_ended(facts.pid)) processes = process_tree(facts.pid);
+        for (const pid_t process : processes) ::kill(process, SIGKILL);
         // The supervisor reports the status when the last thread and the last descendant are gone.
         system_->nodes()->collected_status(0);
+        machine_clock().poll_until(kKillTimeoutNs, kExitPollNs,
+                                   [&] { return std::ranges::all_of(processes, has_ended); });
         producer_.reset();
         bursts_.clear();
         return read_whole_file(facts.log).value_or("");

@@ -11,7 +11,7 @@ import tempfile
 import time
 from pathlib import Path
 
-STORE = shlex.join([sys.executable, "-S", str(Path(__file__).resolve().with_name("test_store.py"))])
+OPEN_SECONDS = 0.010
 
 
 def open_seconds(library: str) -> float:
@@ -22,17 +22,27 @@ def open_seconds(library: str) -> float:
         return time.monotonic() - begin
 
 
+def build_store(work: str) -> str:
+    """Compiles bench_store.c, and returns a command with which it opens in OPEN_SECONDS."""
+    program = f"{work}/bench_store"
+    subprocess.run(["cc", "-O2", "-o", program, Path(__file__).with_name("bench_store.c")],
+                   check=True)
+    fastest = min(open_seconds(shlex.join([program, "0"])) for _ in range(21))
+    return shlex.join([program, str(round(1e6 * max(0, OPEN_SECONDS - fastest)))])
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("harness", help="path of walrus-harness")
-    parser.add_argument("--library", default=STORE,
+    parser.add_argument("--library",
                         help="command of another adapter, without its data directory")
     parser.add_argument("--states", default="400", help="number of states (default: 400)")
     arguments = parser.parse_args()
-    open_ms = 1000 * statistics.median(open_seconds(arguments.library) for _ in range(21))
     with tempfile.TemporaryDirectory() as work:
+        library = arguments.library or build_store(work)
+        open_ms = 1000 * statistics.median(open_seconds(library) for _ in range(21))
         driver = Path(work, "store.toml")
-        command = json.dumps(arguments.library + " {data}")
+        command = json.dumps(library + " {data}")
         driver.write_text(f'kind = "driver"\nlibrary = {command}\ndurability.disk = ""\n')
         done = subprocess.run(
             [arguments.harness, "-o", "json", "explore", "--driver-file", str(driver), "--quiet",
