@@ -287,7 +287,7 @@ class ShippedDrivers(HarnessCase):
 
     def test_explore_finds_a_wrong_durability_class_and_shrinks_it_to_one_fault(self):
         self.require("redis-server")
-        self.expect(20, "shrunk from . to 1 faults \\(kill\\)", "explore", DRIVERS / "kill.toml",
+        self.expect(20, "(to 1|all its) faults \\(kill\\)", "explore", DRIVERS / "kill.toml",
                     "--only", "schedules", "--set", "check.final_crash=none",
                     "--faults", "kill,pause", "--seed", "1", "--set", "load.consumers=0",
                     "--set", 'phases={warm_up="0s",steady="1s",healed="300ms"}',

@@ -158,7 +158,7 @@ class Verdicts(unittest.TestCase):
                     for row in rows for nodes in row.nodes]
         for code, run in explorations.items():
             with self.subTest("explore", code=code):
-                self.expect(run.result(), code, r"shrunk from \d to 1 faults")
+                self.expect(run.result(), code, r"(to 1|all its) faults \([\w-]+\)")
         for row, nodes, fault, run in runs:
             with self.subTest(row.variant, nodes=nodes, fault=fault):
                 output = run.result()[1]

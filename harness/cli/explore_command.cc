@@ -164,10 +164,17 @@ Result<ProofTask> ExploreCommand::prepare(const Registry& registry) {
         overrides_.insert(overrides_.begin(), replace_systems_with(driver_file_));
     auto task = load_explored(scenario_, overrides_);
     if (!task) return task;
-    WALRUS_RETURN_IF_ERROR(limits_.only == "schedules"
-                               ? check_against(task->scenario, registry)
-                               : check_explorable(task->scenario, registry));
-    return task;
+    const Status usable = limits_.only == "schedules" ? check_against(task->scenario, registry)
+                                                      : check_explorable(task->scenario, registry);
+    if (usable) return task;
+    Error error = usable.error();
+    // The default scenario is not a file that the user could edit.
+    constexpr std::string_view kNoLocation = "explore:0";
+    if (error.message.starts_with(kNoLocation))
+        error.message.replace(0, kNoLocation.size(), driver_file_);
+    if (error.message.find("choose one that the system offers") != std::string::npos)
+        error.message += " (pass --set load.durability=CLASS)";
+    return error;
 }
 
 ExitCode ExploreCommand::run(const Registry& registry, Prover* prover, const Terminal& terminal) {

@@ -317,8 +317,9 @@ int run_child(const Registry& registry, const ProveJob& prove,
                      : do_job(registry, job, object_store.get(), answer, system);
     }
     if (!status) {
-        answer.error =
-            job.kind == JobKind::kInspect ? status.error().message : status.error().to_string();
+        answer.error = job.kind == JobKind::kInspect || !job.proof.crash_points.empty()
+                           ? status.error().message
+                           : status.error().to_string();
     }
     if (!send_answer(answer)) return 1;
 

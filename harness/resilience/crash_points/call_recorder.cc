@@ -56,6 +56,9 @@ Result<std::shared_ptr<const Recording>> CallRecorder::record(RecordingPlan plan
     std::string log = subject_.kill();
     end_step(recording);
     if (recording.symptom) recording.log = std::move(log);
+    const bool timed_out = recording.symptom && recording.symptom->is_timeout;
+    if (timed_out && !recording.plan.fault) expects_hangs_ = true;
+    if (recording.plan.is_patient && !recording.symptom) expects_hangs_ = false;
     if (noted_signal() != 0) return Error{Errc::kFenced, "interrupted"};
     WALRUS_RETURN_IF_ERROR(subject_.check_client());
     if (has_outside_state_) {
@@ -177,7 +180,7 @@ std::uint64_t CallRecorder::timeout_ms(const RecordingPlan& plan) const {
     if (plan.is_patient) return setup_.max_timeout_ms;
     // A system may stop responding after an injected error, and that is not a symptom.
     const std::uint64_t usual_ms = 1'000 + 2 * slowest_step_ms_;
-    return std::min(setup_.max_timeout_ms, plan.fault ? usual_ms : 4 * usual_ms);
+    return std::min(setup_.max_timeout_ms, plan.fault || expects_hangs_ ? usual_ms : 4 * usual_ms);
 }
 
 std::uint64_t CallRecorder::trace_size() const {

@@ -29,6 +29,7 @@ public:
     // of the client program, or kFenced after SIGINT or SIGTERM.
     Result<std::shared_ptr<const Recording>> record(RecordingPlan plan);
     Subject::Traits traits() const { return subject_.traits(); }
+    std::uint64_t max_timeout_ns() const { return setup_.max_timeout_ms * 1'000'000; }
 
 private:
     // Replaces the content of the disk.
@@ -49,6 +50,7 @@ private:
     const Setup setup_;
     std::uint64_t next_file_id_ = std::uint64_t{1} << 32;  // Lower ids belong to read_image().
     bool has_outside_state_ = false;  // The system knew a record that its disk cannot have.
+    bool expects_hangs_ = false;      // A step timed out, and more time has not helped since.
     std::uint64_t step_begin_ns_ = 0;
     std::uint64_t slowest_step_ms_ = 0;  // In the precise recordings.
 };

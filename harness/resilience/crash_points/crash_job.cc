@@ -25,8 +25,8 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(CrashSearchLimits, faults, model, seed, recor
                                    duration_ns, preferred_ns, may_refuse)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(CoverageCount, checked, total)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(CrashFinding, symptom, summary, cause, call, file, disk_models,
-                                   events, calls, error, log, other_symptoms, states, is_warning,
-                                   directory, replay)
+                                   events, calls, error, log, other_symptoms, other_causes, states,
+                                   is_warning, directory, replay)
 
 WALRUS_JSON_KEYS(CrashOrder) {
     io("limits", v.limits);
@@ -43,6 +43,7 @@ WALRUS_JSON_KEYS(CrashSearchResult) {
     io("kinds", v.kinds);
     io("states_by_fault", v.states_by_fault);
     io("unreached_faults", v.unreached_faults);
+    io("has_mapped_writes", v.has_mapped_writes);
     io("checking_ns", v.checking_ns);
     io("findings", v.findings);
     io("problems", v.problems);

@@ -61,6 +61,24 @@ class CrashPoints(unittest.TestCase):
         Path(epoch["directory"], "disk/data/epoch").unlink()
         self.harness(0, "explore", "--replay", epoch["directory"])
 
+    def test_each_symptom_of_a_torn_write_gets_a_finding(self):
+        output = self.explore(20, "no-repair no-checksum", *CRASHES)
+        torn = [each["symptom"] for each in json.loads(output)["crash_points"]["findings"]
+                if each["cause"] == "a crash tears or reorders writes to log"]
+        self.assertCountEqual(torn, ["cannot-start", "corrupt"])
+
+    def test_crashes_that_end_in_the_same_error_are_one_finding(self):
+        (finding,) = self.findings("exclusive", "--faults", "kill").values()
+        self.assertIn("it crashes during the first start, after a call on next",
+                      finding["other_causes"])
+
+    def test_a_hang_is_confirmed_after_the_other_kinds_of_state(self):
+        found = self.findings("epoch-in-place hang no-repair", "--faults", "kill,disk-full",
+                              "--set", "check.recovery_timeout=3s", records=8)
+        causes = list(found)
+        self.assertLess(causes.index("write(log) fails or is cut short"),
+                        causes.index("it crashes during appends, after a call on epoch"))
+
     def test_ext4_needs_no_directory_sync(self):
         self.explore(0, "no-directory-sync", "--disk-model", "ext4", *CRASHES)
 
@@ -77,7 +95,8 @@ class CrashPoints(unittest.TestCase):
         self.explore(0, "mapped", "--disk-model", "ext4", *CRASHES)
         self.explore(0, "mapped short-msync", "--set", "load.durability=process", *CRASHES)
         found = self.findings("mapped short-msync", "--disk-model", "ext4", *CRASHES)
-        self.assertIn("a power cut loses unsynced data of log", found)
+        self.assertEqual(set(found), {"a power cut loses unsynced data of log"})
+        self.assertIn("between two memory stores", (self.out / "crash-points.html").read_text())
 
     def test_a_store_outside_the_data_directory_gets_no_verdict(self):
         output = self.explore(22, "", data=str(self.work))

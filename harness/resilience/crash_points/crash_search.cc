@@ -72,6 +72,8 @@ Status CrashSearch::record_run() {
         const Recorded previous = *last;
         queue_->add(previous);
         result_.calls += previous->calls.size();
+        if (std::ranges::count(previous->calls, CallKind::kMappedWrite, &DiskCall::kind) > 0)
+            result_.has_mapped_writes = true;
         result_.records = previous->next_record;
         // Going back to the end of the first start exposes a system that keeps records elsewhere.
         if (i == lengths.size()) return check({first, first->calls.size()});
@@ -96,7 +98,9 @@ Status CrashSearch::record_run() {
         result_.problems.insert(
             fmt::format("The recorded run ended early, because the system {} after a restart.",
                         (*last)->symptom->text));
-        if (has_failed(**last)) WALRUS_RETURN_IF_ERROR(report(end, **last));
+        if (has_failed(**last)) {
+            if (const auto reported = report(end, **last); !reported) return reported.error();
+        }
         // A longer first run still reaches the code that runs only after many records.
         if (i > 1) return {};
         last = record_first_start(limits_.records);
@@ -114,19 +118,64 @@ Result<CrashSearchResult> CrashSearch::run() {
     WALRUS_RETURN_IF_ERROR(record_run());
     const std::uint64_t recorded_ns = clock.monotonic_ns();
     publish_progress();
-    while (should_continue(clock.monotonic_ns() - begin_ns)) {
-        const auto queued = queue_->next();
-        if (!queued) break;
-        const Status checked = queued->fault ? check_fault(*queued) : check(queued->state);
-        if (!checked) {
-            result_.problems.insert(
-                fmt::format("The search ended early: {}.", printable(checked.error().message)));
-            break;
-        }
+    Result<bool> has_more = true;
+    while (has_more && *has_more && should_continue(clock.monotonic_ns() - begin_ns)) {
+        has_more = check_next();
         result_.checking_ns = clock.monotonic_ns() - recorded_ns;
+        if (has_more) publish_progress();
+    }
+    const Status ended =
+        has_more ? confirm_last_timeouts(begin_ns + limits_.duration_ns) : has_more.error();
+    if (!ended)
+        result_.problems.insert(
+            fmt::format("The search ended early: {}.", printable(ended.error().message)));
+    result_.checking_ns = clock.monotonic_ns() - recorded_ns;
+    return result_;
+}
+
+Result<bool> CrashSearch::check_next() {
+    // Confirming a hang is slow, so every kind of state is tried before that.
+    if (!timeouts_.empty() && queue_->rounds() > 0 && !has_findings()) {
+        WALRUS_RETURN_IF_ERROR(confirm_timeout());
+        return true;
+    }
+    const auto queued = queue_->next();
+    if (!queued) return false;
+    WALRUS_RETURN_IF_ERROR(queued->fault ? check_fault(*queued) : check(queued->state));
+    return true;
+}
+
+Status CrashSearch::confirm_timeout() {
+    const auto [state, failed] = std::move(timeouts_.front());
+    timeouts_.pop_front();
+    CrashState simplest = state;
+    Recorded outcome = failed;
+    WALRUS_RETURN_IF_ERROR(simplify(simplest, outcome));
+    auto reported = report(simplest, *outcome);
+    // The simpler state may only have been slow.
+    if (reported && !*reported && outcome != failed) reported = report(state, *failed);
+    return reported ? Status() : reported.error();
+}
+
+Status CrashSearch::confirm_last_timeouts(std::uint64_t deadline_ns) {
+    PacedClock& clock = machine_clock();
+    const std::uint64_t end_ns =
+        std::max(deadline_ns, clock.monotonic_ns() + recorder_.max_timeout_ns());
+    while (!timeouts_.empty() &&
+           clock.monotonic_ns() < (has_confirmed_hang_ ? deadline_ns : end_ns)) {
+        WALRUS_RETURN_IF_ERROR(confirm_timeout());
         publish_progress();
     }
-    return result_;
+    if (!timeouts_.empty())
+        result_.problems.insert(fmt::format(
+            "States that timed out and were not checked again: {}. Raise --for, or lower "
+            "check.recovery_timeout with --set.",
+            timeouts_.size()));
+    return {};
+}
+
+bool CrashSearch::has_findings() const {
+    return !std::ranges::all_of(result_.findings, &CrashFinding::is_warning);
 }
 
 Result<CrashSearchResult> CrashSearch::replay(RecordingPlan plan) {
@@ -147,10 +196,11 @@ Result<CrashSearchResult> CrashSearch::replay(RecordingPlan plan) {
 }
 
 bool CrashSearch::should_continue(std::uint64_t elapsed_ns) const {
+    // Hangs must not take the time that the other kinds of state need.
+    if (queue_->rounds() == 0) elapsed_ns -= std::min(timed_out_ns_, recorder_.max_timeout_ns());
     if (result_.states.checked >= limits_.max_states || elapsed_ns >= limits_.duration_ns)
         return false;
-    if (!std::ranges::all_of(result_.findings, &CrashFinding::is_warning))
-        return queue_->rounds() < kRoundsWithFindings;
+    if (has_findings()) return queue_->rounds() < kRoundsWithFindings;
     return elapsed_ns < limits_.preferred_ns || queue_->rounds() == 0;
 }
 
@@ -167,12 +217,18 @@ bool CrashSearch::has_failed(const Recording& recording) const {
 }
 
 Result<CrashSearch::Recorded> CrashSearch::recover(const CrashState& state, std::uint64_t records) {
+    const std::uint64_t begin_ns = machine_clock().monotonic_ns();
     auto recorded = recorder_.record(recovery_plan(state, records));
     if (!recorded || !has_failed(**recorded)) return recorded;
+    if ((*recorded)->symptom->is_timeout) {
+        timed_out_ns_ += machine_clock().monotonic_ns() - begin_ns;
+        timeouts_.emplace_back(state, *recorded);
+        return recorded;
+    }
     CrashState simplest = state;
     Recorded failed = *recorded;
     WALRUS_RETURN_IF_ERROR(simplify(simplest, failed));
-    WALRUS_RETURN_IF_ERROR(report(simplest, *failed));
+    if (const auto reported = report(simplest, *failed); !reported) return reported.error();
     return recorded;
 }
 
@@ -255,9 +311,12 @@ Status CrashSearch::simplify(CrashState& state, Recorded& failed) {
             if (!recorded) return std::move(recorded).error();
             outcome = std::move(*recorded);
         }
-        // A torn write that does other harm than its complete loss is a cause of its own.
-        if (!has_failed(*outcome) ||
-            (state.crash.tears() && outcome->symptom->name != failed->symptom->name))
+        if (!has_failed(*outcome) || outcome->symptom->is_timeout != failed->symptom->is_timeout)
+            continue;
+        // A torn write that does other harm than its complete loss is a cause of its own, and no
+        // other symptom explains a corrupt record.
+        if ((state.crash.tears() || failed->symptom->name == "corrupt") &&
+            outcome->symptom->name != failed->symptom->name)
             continue;
         state = candidate;
         failed = outcome;
@@ -266,35 +325,36 @@ Status CrashSearch::simplify(CrashState& state, Recorded& failed) {
     return {};
 }
 
-Status CrashSearch::report(const CrashState& state, const Recording& failed) {
+Result<bool> CrashSearch::report(const CrashState& state, const Recording& failed) {
     CrashFinding finding = describe_finding(state, failed);
     std::vector<CrashFinding>& findings = result_.findings;
-    const auto known = std::ranges::find_if(findings, [&](const CrashFinding& each) {
-        return each.is_warning == finding.is_warning &&
-               (each.is_warning || each.cause == finding.cause);
-    });
-    if (known != findings.end()) {
-        finding.states = ++known->states;
-        if (known->symptom != finding.symptom &&
-            std::ranges::count(known->other_symptoms, finding.symptom) == 0)
-            known->other_symptoms.push_back(finding.symptom);
-        if (known->disk_models.size() >= finding.disk_models.size()) return {};
+    const auto known = std::ranges::find_if(
+        findings, [&](const CrashFinding& each) { return belongs_to(finding, each); });
+    if (known != findings.end() && (known->is_warning != finding.is_warning ||
+                                    known->disk_models.size() >= finding.disk_models.size())) {
+        merge_finding(*known, finding);
+        return true;
     }
     RecordingPlan plan = recovery_plan(state, failed.plan.records);
     plan.is_patient = true;
     const auto again = recorder_.record(std::move(plan));
     if (!again) return again.error();
     if (!has_failed(**again)) {
-        if (failed.symptom->is_timeout || (*again)->was_late) return {};
+        if (failed.symptom->is_timeout || (*again)->was_late) return false;
         result_.problems.insert(
             fmt::format("The system failed once ({}) when {}, but not on a second attempt. {}",
                         finding.symptom, finding.cause, finding.error));
-        return {};
+        return false;
     }
+    const Recording& shown = failed.symptom->is_timeout ? **again : failed;
+    finding = describe_finding(state, shown);
+    if (shown.symptom->is_timeout && !finding.is_warning) has_confirmed_hang_ = true;
+    if (known != findings.end()) merge_finding(finding, *known);
     const auto index = static_cast<std::size_t>(known - findings.begin());
     findings.resize(std::max(findings.size(), index + 1));
     findings[index] = std::move(finding);
-    return listener_.on_finding(index, findings[index], state, failed);
+    WALRUS_RETURN_IF_ERROR(listener_.on_finding(index, findings[index], state, shown));
+    return true;
 }
 
 }  // namespace walrus::harness

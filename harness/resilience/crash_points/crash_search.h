@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -35,6 +36,7 @@ struct CrashSearchResult {
     CoverageCount kinds = {};
     std::map<std::string, CoverageCount> states_by_fault = {};
     std::uint64_t unreached_faults = 0;  // Their call did not recur when the run was repeated.
+    bool has_mapped_writes = false;
     std::uint64_t checking_ns = 0;
     std::vector<CrashFinding> findings = {};
     std::set<std::string> problems =
@@ -72,12 +74,20 @@ private:
     Status check(const CrashState& state);
     // Repeats a recording with a fault, and checks the states after it.
     Status check_fault(const QueuedState& queued);
-    // Starts the system on the state, and reports a failure.
+    // Starts the system on the state, and reports a failure.  It only queues a timeout.
     Result<Recorded> recover(const CrashState& state, std::uint64_t records);
     // Replaces the two arguments with the simplest crash at that point that also fails.
     Status simplify(CrashState& state, Recorded& failed);
     // Adds a failure to the finding of its cause.  A new finding must first fail a second time.
-    Status report(const CrashState& state, const Recording& failed);
+    // Returns false if it did not.
+    Result<bool> report(const CrashState& state, const Recording& failed);
+    // Reports the oldest queued timeout, if the state also fails with the full recovery timeout.
+    Status confirm_timeout();
+    // Confirms the timeouts that are left when the search ends, for a limited time.
+    Status confirm_last_timeouts(std::uint64_t deadline_ns);
+    // Checks the next state or timeout.  Returns false if there is none.
+    Result<bool> check_next();
+    bool has_findings() const;
     bool has_failed(const Recording& recording) const;
     void publish_progress();
 
@@ -86,6 +96,9 @@ private:
     const Listener listener_;
     std::optional<StateQueue> queue_;
     CrashSearchResult result_;
+    std::deque<std::pair<CrashState, Recorded>> timeouts_;
+    std::uint64_t timed_out_ns_ = 0;  // The duration of the attempts that timed out.
+    bool has_confirmed_hang_ = false;
     std::uint64_t added_recoveries_ = 0;
 };
 

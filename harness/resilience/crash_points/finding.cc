@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <map>
 #include <sstream>
 
 #include "harness/driver/settings.h"
@@ -22,7 +23,17 @@ std::string shown_path(const std::string& path) {
 }
 
 std::string shown_pattern(const std::string& path) {
-    const std::string pattern = path_pattern(shown_path(path));
+    const std::string shown = shown_path(path);
+    // A name such as seg12 keeps its letters, unless they could be part of a random number.
+    const std::size_t name = shown.rfind('/') + 1;
+    const std::size_t digits = shown.find_first_of("0123456789", name);
+    const std::size_t rest = shown.find_first_not_of("0123456789", digits);
+    const bool has_stem = digits != std::string::npos &&
+                          shown.find_first_not_of("abcdefABCDEF", name) < digits &&
+                          (rest == std::string::npos || shown[rest] == '.');
+    const std::size_t split = has_stem ? digits : 0;
+    const std::string pattern =
+        path_pattern(shown.substr(0, split)) + path_pattern(shown.substr(split));
     if (pattern == ".") return "the data directory";
     return pattern == "*" ? "a numbered file" : pattern;
 }
@@ -74,7 +85,8 @@ std::string loss_text(const Crash& crash, const std::string& file) {
         case kLoseMetadata:
             return fmt::format(
                 "The unsynced changes of names and sizes are lost, starting with {}.", file);
-        case kKeepAll: return "All written data reaches the disk, except data whose sync failed.";
+        case kKeepAll:
+            return "The writes up to that call reach the disk, unless their sync failed.";
         case kKill: break;
     }
     return "";
@@ -103,7 +115,65 @@ bool kills_within_write(const CrashState& state) {
            last.size % FileContent::kPageBytes != 0;
 }
 
+// Returns the mapped file whose changes are lost although the power cut keeps all traced writes,
+// or "".  Of several such files it returns the most written one, which is not a lock file.
+std::string unsynced_mapping(const CrashState& state) {
+    const Recording& recording = *state.recording;
+    const std::vector<DiskCall>& calls = recording.calls;
+    if (state.crash.kind != Crash::Kind::kKeepAll ||
+        recording.failed_call().value_or(state.point) < state.point ||
+        recording.count_acknowledged(state.point, state.crash) ==
+            recording.count_acknowledged(state.point, {}))
+        return "";
+    std::map<std::string, std::uint64_t> written;
+    for (const DiskCall& call : calls) {
+        if (call.kind == CallKind::kMappedWrite) written[call.path] += call.size;
+    }
+    std::string path;
+    for (std::size_t i = state.point; i < calls.size() && calls[i].kind == CallKind::kMappedWrite;
+         ++i) {
+        if (written[calls[i].path] > written[path]) path = calls[i].path;
+    }
+    return path;
+}
+
+// Torn writes and I/O errors get no fingerprint.  They need different fixes, although a system
+// often reports them with one message.
+std::string fingerprint_of(const CrashState& state, const Recording& failed,
+                           const std::string& file) {
+    if (failed.log.empty() || failed.symptom->error.empty() || failed.symptom->is_timeout ||
+        state.crash.tears() || kills_within_write(state))
+        return "";
+    const auto failed_call = state.recording->failed_call();
+    if (failed_call && blamed_call(state) == failed_call &&
+        state.disk().path_of(state.crash).empty())
+        return "";
+    return path_pattern(fmt::format(
+        "{}\n{}", state.crash.kind == Crash::Kind::kLoseFile ? file : "", log_excerpt(failed.log)));
+}
+
 }  // namespace
+
+bool belongs_to(const CrashFinding& failure, const CrashFinding& known) {
+    if (known.is_warning) return failure.is_warning;
+    if (failure.symptom != known.symptom) return false;
+    if (!failure.fingerprint.empty() && failure.fingerprint == known.fingerprint) return true;
+    return failure.cause == known.cause;
+}
+
+void merge_finding(CrashFinding& finding, const CrashFinding& other) {
+    const auto add = [](std::vector<std::string>& list, const std::string& first,
+                        const std::string& text) {
+        if (text != first && std::ranges::count(list, text) == 0) list.push_back(text);
+    };
+    finding.states += other.states;
+    add(finding.other_symptoms, finding.symptom, other.symptom);
+    for (const std::string& each : other.other_symptoms)
+        add(finding.other_symptoms, finding.symptom, each);
+    add(finding.other_causes, finding.cause, other.cause);
+    for (const std::string& each : other.other_causes)
+        add(finding.other_causes, finding.cause, each);
+}
 
 std::string cause_of(const CrashState& state) {
     using enum Crash::Kind;
@@ -123,6 +193,8 @@ std::string cause_of(const CrashState& state) {
         return fmt::format("a power cut loses unsynced data {} {}",
                            is_from_start ? "that its start wrote to" : "of", file);
     }
+    if (const std::string mapped = unsynced_mapping(state); !mapped.empty())
+        return "a power cut loses unsynced data of " + shown_pattern(mapped);
     const auto index = blamed_call(state);
     if (!index) return "it is restarted";
     const DiskCall& call = recording.calls[*index];
@@ -159,6 +231,12 @@ std::vector<std::string> events_of(const CrashState& state, const ModelDisk& dis
             "The next write may be the rest of the same system call, which SIGKILL can interrupt "
             "between two pages.");
     if (is_kill) return events;
+    if (const std::string mapped = unsynced_mapping(state); !mapped.empty()) {
+        events.push_back(
+            fmt::format("The changes to the mapping of {} that were not yet written back are lost.",
+                        shown_path(mapped)));
+        return events;
+    }
     const DiskImage image = disk.image(state.crash);
     for (const auto& [path, file] : image) {
         if (!state.crash.tears() || file.id != state.crash.file ||
@@ -247,7 +325,10 @@ CrashFinding describe_finding(const CrashState& state, const Recording& failed) 
     }
     if (const std::string path = disk.path_of(state.crash); !path.empty())
         finding.file = shown_path(path);
-    finding.is_warning = recording.is_initializing_at(state.point) &&
+    if (const std::string path = unsynced_mapping(state); !path.empty())
+        finding.file = shown_path(path);
+    finding.fingerprint = fingerprint_of(state, failed, finding.file);
+    finding.is_warning = state.hits_new_store() &&
                          (!is_kill || recording.failed_call() || kills_within_write(state));
     return finding;
 }

@@ -275,11 +275,11 @@ void ModelDisk::add_tears(std::uint64_t id, std::vector<Crash>& cuts) const {
         for (const std::uint64_t offset :
              std::set{sectors[1], sectors[sectors.size() / 2], sectors.back()}) {
             for (const Crash::Kind kind : {kTornTail, kTornHead, kZeroedTail})
-                cuts.push_back({kind, id, offset});
+                cuts.push_back({kind, id, offset, offset == sectors.back()});
         }
     }
     for (std::size_t i = first_varied(file.writes.size()); i < file.writes.size(); ++i)
-        cuts.push_back({kLoseWrite, id, i});
+        cuts.push_back({kLoseWrite, id, i, i + 1 == file.writes.size()});
     if (sectors.size() + file.writes.size() > 3) cuts.push_back({kScatter, id, last.end});
 }
 

@@ -38,6 +38,7 @@ struct Crash {
     Kind kind = Kind::kKill;
     std::uint64_t file = 0;
     std::uint64_t value = 0;
+    bool is_at_end = false;  // A tear is at the last changed sector, or loses the newest write.
 
     bool tears() const { return kind >= Kind::kTornTail && kind <= Kind::kScatter; }
     // Returns true if this crash loses at least a part of what a single loss loses.

@@ -156,6 +156,33 @@ TEST(StateQueue, ARareCallComesBeforeAnyRepeatAndEqualStatesComeOnce) {
     EXPECT_THAT(points, ElementsAre(0, 1, 201));
 }
 
+TEST(StateQueue, TheFirstRoundLeavesAGapInARecordOfFullLength) {
+    Recording recording;
+    recording.plan.disks.emplace_back(DiskModel::kPosix, image_with_log(""));
+    recording.steps.push_back({0, SystemActivity::kAppending});
+    const std::string page(4096, 'x');
+    recording.calls = {write_call(kLogId, 0, page), write_call(kLogId, 4096, page)};
+    StateQueue queue({.eio = false, .enospc = false}, true, 1);
+    queue.add(std::make_shared<const Recording>(recording));
+    std::set<std::string> logs;
+    while (queue.rounds() == 0) {
+        const CrashState state = queue.next()->state;
+        logs.insert(bytes_of(state.disk().image(state.crash).at("log").content));
+    }
+    EXPECT_TRUE(logs.contains(std::string(7680, 'x') + std::string(512, 0)));
+}
+
+TEST(CrashState, AStoreIsNewUntilItsFirstAcknowledgement) {
+    const auto recording = std::make_shared<Recording>();
+    recording->plan.creates_topic = true;
+    recording->steps = {{0, SystemActivity::kInitializing}, {1, SystemActivity::kAppending}};
+    recording->acknowledgements.push_back({3, 0, 3});
+    CrashState state;
+    state.recording = recording;
+    state.crash.kind = Crash::Kind::kLoseAll;
+    for (; state.point < 4; ++state.point) EXPECT_EQ(state.hits_new_store(), state.point < 3);
+}
+
 TEST(NumberedRecords, OnlyBrokenPromisesAreSymptoms) {
     const auto symptom = [](const RecordNumbers& read, const std::vector<std::string>& allowed) {
         return check_records({0, 1, 9, 10}, read, allowed).value_or(Symptom()).name;

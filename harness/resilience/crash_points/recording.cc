@@ -30,6 +30,15 @@ RecordNumbers CrashState::acknowledged() const {
     return records;
 }
 
+bool CrashState::hits_new_store() const {
+    if (recording->is_initializing_at(point)) return true;
+    if (!recording->plan.creates_topic || crash.kind == Crash::Kind::kKill ||
+        recording->count_acknowledged(point, crash) > 0)
+        return false;
+    return recording->activity_at(point) == SystemActivity::kInitializing ||
+           (!crash.tears() && crash.kind != Crash::Kind::kKeepAll);
+}
+
 SystemActivity Recording::activity_at(std::size_t point) const {
     const auto next = std::ranges::lower_bound(steps, point, {}, &Step::point);
     return (next == steps.begin() ? next : next - 1)->activity;

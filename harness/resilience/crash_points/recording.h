@@ -84,6 +84,9 @@ struct CrashState {
     ModelDisk disk() const { return recording->disk_at(model, point); }
     // Returns the records that the system must have.
     RecordNumbers acknowledged() const;
+    // Returns true if the crash hits a store that is still being created.  A store may leave the
+    // sync of its new files to its first append.
+    bool hits_new_store() const;
 };
 
 }  // namespace walrus::harness

@@ -34,6 +34,17 @@ std::string context_of(const Recording& recording, std::size_t point) {
     return context;
 }
 
+// Distinguishes tears that need different defences.  A length check detects a record whose last
+// write is missing, but only a checksum detects a gap in a record of full length.
+const char* tear_shape(const CrashState& state) {
+    if (!state.crash.tears()) return "";
+    const std::vector<DiskCall>& calls = state.recording->calls;
+    if (state.point < calls.size() && calls[state.point].is_write() &&
+        calls[state.point].file == state.crash.file)
+        return "unfinished";
+    return state.crash.is_at_end ? "end" : "inside";
+}
+
 const char* fault_label(const QueuedState& queued) {
     if (!queued.fault) return queued.state.crash.kind == Crash::Kind::kKill ? "kill" : "power cut";
     if (queued.fault->effect == CallFault::Effect::kKill) return "kill";
@@ -43,7 +54,7 @@ const char* fault_label(const QueuedState& queued) {
 // Kinds with a lower number come first in each round.  The simplest crashes find the most.
 int priority_of(const QueuedState& queued) {
     const CrashState& state = queued.state;
-    if (state.recording->is_initializing_at(state.point)) return 4;
+    if (state.hits_new_store()) return 4;
     if (queued.fault)
         return state.recording->activity_at(state.point) == SystemActivity::kAppending ? 1 : 3;
     return state.crash.kind <= Crash::Kind::kTornTail ? 0 : 2;
@@ -138,7 +149,8 @@ void StateQueue::push(QueuedState queued, const std::string& path) {
     const CrashState& state = queued.state;
     const Recording& recording = *state.recording;
     Kind& kind = kinds_[fmt::format(
-        "{} {} {} {} {} {}", state.model, static_cast<int>(state.crash.kind),
+        "{} {} {} {} {} {} {} {}", state.model, static_cast<int>(state.crash.kind),
+        tear_shape(state), state.hits_new_store(),
         queued.fault ? static_cast<int>(queued.fault->effect) : -1,
         activity_text(recording.activity_at(state.point)),
         state.point == 0 ? "" : recording.calls[state.point - 1].signature(), path_pattern(path))];

@@ -32,8 +32,8 @@ struct CoverageCount {
     std::uint64_t total = 0;
 };
 
-// States are of one kind if they have the same activity, call signature and type of crash.  The
-// queue returns a state of each kind before it returns a second state of any kind.
+// States are of one kind if they have the same activity, call signature, type of crash and shape of
+// tear.  The queue returns a state of each kind before it returns a second state of any kind.
 class StateQueue {
 public:
     // `can_initialize` is false if the driver cannot create its topic a second time.

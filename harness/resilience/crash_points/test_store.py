@@ -3,6 +3,7 @@
 import json
 import mmap
 import os
+import signal
 import sys
 import zlib
 
@@ -16,7 +17,7 @@ def sync_directory() -> None:
 
 
 def replace(name: str, content: bytes, in_place: bool) -> None:
-    with open(name if in_place else "next", "wb") as file:
+    with open(name if in_place else "next", "xb" if "exclusive" in DEFECTS else "wb") as file:
         file.write(content)
         file.flush()
         os.fsync(file)
@@ -30,14 +31,20 @@ class Log:
 
     def __init__(self) -> None:
         if os.path.exists("epoch") and os.path.getsize("epoch") == 0:
+            if "hang" in DEFECTS:
+                signal.pause()
             sys.exit("<epoch> is empty")
+        if "exclusive" in DEFECTS:
+            replace("epoch", b"1", in_place=False)
         with open("log", "a+b") as file:
             file.seek(0)
             content = file.read().rstrip(b"\0")
         self.values: list[str] = []
         self.end = 0
         for line in content.splitlines(keepends=True):
-            if line[:8] != b"%08x" % zlib.crc32(line[8:]):
+            if "no-checksum" in DEFECTS and line.endswith(b"\n"):
+                line = line.replace(b"\0", b"A")
+            elif line[:8] != b"%08x" % zlib.crc32(line[8:]):
                 if "no-repair" in DEFECTS:
                     sys.exit("bad checksum")
                 replace("log", content[:self.end], "repair-in-place" in DEFECTS)

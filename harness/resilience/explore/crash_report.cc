@@ -31,25 +31,31 @@ std::string finding_extent(const CrashFinding& finding) {
                        fmt::join(finding.other_symptoms, " or "));
 }
 
-// Returns the system's error and output for the terminal.
+// Returns the system's error and output, and the other causes, for the terminal.
 std::string finding_output(const CrashFinding& finding) {
-    std::string text =
-        finding.error.empty() ? "" : fmt::format("  error:      {}\n", finding.error);
+    // The error's quotation adds nothing to an output that is shown in full.
+    const bool is_long = std::ranges::count(finding.log, '\n') > 1;
+    const bool is_abridged = finding.log.find("\n...\n") != std::string::npos;
+    const std::string error = finding.error.substr(
+        0, is_long && !is_abridged ? finding.error.find("; its last output: ") : std::string::npos);
+    std::string text = error.empty() ? "" : fmt::format("  error:      {}\n", error);
     std::istringstream lines(finding.log);
     const char* label = "output:";
     for (std::string line; std::getline(lines, line);) {
-        if (finding.error.find(line) == std::string::npos)
+        if (is_long || error.find(line) == std::string::npos)
             text += fmt::format("  {:11} {}\n", std::exchange(label, ""), line);
     }
+    for (const std::string& cause : finding.other_causes)
+        text += fmt::format("  also when:  {}\n", cause);
     return text;
 }
 
 std::vector<std::string> coverage_sentences(const CrashSearchResult& result) {
     std::vector<std::string> sentences = {fmt::format(
-        "Checked {} of {} states and {} of {} kinds of state, from {} appends and {} calls, in {}.",
-        format_count(result.states.checked), format_count(result.states.total),
-        format_count(result.kinds.checked), format_count(result.kinds.total),
-        format_count(result.records), format_count(result.calls),
+        "Tried {} of {} states and {} of {} kinds of state, from {} appends and {} calls, in {}.",
+        format_count(result.states.checked + result.unreached_faults),
+        format_count(result.states.total), format_count(result.kinds.checked),
+        format_count(result.kinds.total), format_count(result.records), format_count(result.calls),
         format_duration(result.checking_ns))};
     if (result.unreached_faults > 0)
         sentences.push_back(fmt::format(
@@ -58,6 +64,10 @@ std::vector<std::string> coverage_sentences(const CrashSearchResult& result) {
     if (result.kinds.checked < result.kinds.total)
         sentences.emplace_back(
             "Some kinds of state were not tried. Allow more with --for or --states.");
+    if (result.has_mapped_writes)
+        sentences.emplace_back(
+            "The system writes through a memory mapping. A kill between two memory stores is not a "
+            "crash point, and only random schedules reach it (--only schedules).");
     sentences.insert(sentences.end(), result.problems.begin(), result.problems.end());
     return sentences;
 }
@@ -105,6 +115,8 @@ std::string finding_section(const std::string& system, const CrashFinding& findi
                     : escape_xml(line) + "\n";
     }
     html += "</pre>\n";
+    for (const std::string& cause : finding.other_causes)
+        html += fmt::format("<p>The system also fails when {}.</p>\n", escape_xml(cause));
     if (!finding.log.empty())
         html +=
             fmt::format("<h3>Output of the system</h3>\n<pre>{}</pre>\n", escape_xml(finding.log));

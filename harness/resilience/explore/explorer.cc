@@ -222,12 +222,18 @@ public:
                        fmt::join(fault_names(untried_), ", "));
         }
         if (!failure_) return;
+        const std::size_t faults = failure_->schedule.size();
         fmt::print(
-            "{}: {}.\nThe schedule was shrunk from {} to {} faults ({}). It failed again in {} of "
-            "{} "
-            "further runs.\nreport: {}/report.html\nTo reproduce it: walrus-harness run {}\n",
-            outcome_text(failure_->outcome), failure_->sentence, original_faults_,
-            failure_->schedule.size(), schedule_summary(failure_->schedule), reproduced_, replays_,
+            "{}: {}.\nThe schedule {} ({}). {}.\nreport: {}/report.html\n"
+            "To reproduce it: walrus-harness run {}\n",
+            outcome_text(failure_->outcome), failure_->sentence,
+            faults < original_faults_
+                ? fmt::format("was shrunk from {} to {} faults", original_faults_, faults)
+                : "kept all its faults",
+            schedule_summary(failure_->schedule),
+            replays_ > 0
+                ? fmt::format("It failed again in {} of {} further runs", reproduced_, replays_)
+                : "No time was left to repeat it (--shrink-for)",
             failure_->bundle, failure_path());
     }
 

@@ -29,7 +29,8 @@ class Defect(NamedTuple):
 
     def matches(self, finding: dict[str, Any]) -> bool:
         seen = " ".join(finding[key] for key in ("symptom", "error", "log"))
-        return bool(not finding["is_warning"] and re.search(self.cause, finding["cause"]) and
+        causes = "\n".join([finding["cause"], *finding["other_causes"]])
+        return bool(not finding["is_warning"] and re.search(self.cause, causes) and
                     re.search(self.symptom, seen))
 
 
