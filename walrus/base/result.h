@@ -4,9 +4,11 @@
 // std::expected only in C++23 mode, which our tools do not parse.
 #pragma once
 
+#include <new>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <variant>
 
@@ -45,15 +47,33 @@ struct Error {
     std::string to_string() const;
 };
 
+// The state is a union, because nearly every source file uses dozens of these types, and a
+// std::variant takes several times as long to instantiate.
 template <class T>
 class [[nodiscard]] Result {
 public:
     using value_type = T;
 
-    Result(T value) : state_(std::in_place_index<0>, std::move(value)) {}      // NOLINT
-    Result(Error error) : state_(std::in_place_index<1>, std::move(error)) {}  // NOLINT
+    Result(T value) : value_(std::move(value)), has_value_(true) {}       // NOLINT
+    Result(Error error) : error_(std::move(error)), has_value_(false) {}  // NOLINT
+    ~Result() { destroy(); }
 
-    bool has_value() const { return state_.index() == 0; }
+    // clang-format off
+    Result(const Result& other) requires std::is_copy_constructible_v<T> { construct(other); }
+    Result(Result&& other) noexcept { construct(std::move(other)); }
+    Result& operator=(const Result& other) requires std::is_copy_constructible_v<T> {
+        return *this = Result(other);
+    }
+    // clang-format on
+    Result& operator=(Result&& other) noexcept {
+        if (this != &other) {
+            destroy();
+            construct(std::move(other));
+        }
+        return *this;
+    }
+
+    bool has_value() const { return has_value_; }
     explicit operator bool() const { return has_value(); }
 
     T& value() & { return checked(); }
@@ -67,11 +87,11 @@ public:
 
     const Error& error() const& {
         WALRUS_ASSERT(!has_value());
-        return std::get<1>(state_);
+        return error_;
     }
     Error&& error() && {
         WALRUS_ASSERT(!has_value());
-        return std::get<1>(std::move(state_));
+        return std::move(error_);
     }
 
     template <class U>
@@ -82,10 +102,32 @@ public:
 private:
     T& checked() {
         WALRUS_ASSERT(has_value());
-        return std::get<0>(state_);
+        return value_;
     }
 
-    std::variant<T, Error> state_;
+    template <class Other>
+    void construct(Other&& other) {
+        has_value_ = other.has_value_;
+        if (has_value_) {
+            ::new (static_cast<void*>(&value_)) T(std::forward<Other>(other).value_);
+        } else {
+            ::new (static_cast<void*>(&error_)) Error(std::forward<Other>(other).error_);
+        }
+    }
+
+    void destroy() {
+        if (has_value_) {
+            value_.~T();
+        } else {
+            error_.~Error();
+        }
+    }
+
+    union {
+        std::remove_const_t<T> value_;
+        Error error_;
+    };
+    bool has_value_;
 };
 
 template <>

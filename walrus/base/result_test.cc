@@ -33,6 +33,27 @@ TEST(Result, CarriesValuesThatOnlyMove) {
     EXPECT_EQ(*moved, 7);
 }
 
+static_assert(!std::is_copy_constructible_v<Result<std::unique_ptr<int>>>);
+static_assert(std::is_nothrow_move_constructible_v<Result<std::string>>);
+
+TEST(Result, AssignmentReleasesThePreviousValueExactlyOnce) {
+    const auto shared = std::make_shared<int>(7);
+    {
+        Result<std::shared_ptr<int>> first = shared;
+        auto second = first;
+        EXPECT_EQ(shared.use_count(), 3);
+        first = some_error();
+        EXPECT_EQ(shared.use_count(), 2);
+        std::swap(first, second);
+        EXPECT_EQ(*first, shared);
+        EXPECT_EQ(second.error().message, some_error().message);
+        second = first;
+        second = std::as_const(second);
+        EXPECT_EQ(shared.use_count(), 3);
+    }
+    EXPECT_EQ(shared.use_count(), 1);
+}
+
 TEST(Result, ReachesIntoItsValueWithAnArrow) {
     Result<std::string> result = std::string("abc");
     EXPECT_EQ(result->size(), 3u);

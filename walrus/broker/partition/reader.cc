@@ -14,6 +14,12 @@
 #include "walrus/records/batch_copy.h"
 #include "walrus/records/sparse_writer.h"
 
+// GCC 12 loses track of which member of a moved Result is set.
+#pragma GCC diagnostic push
+#ifndef __clang__
+#pragma GCC diagnostic ignored "-Wmaybe-uninitialized"
+#endif
+
 namespace walrus::broker {
 namespace {
 
@@ -184,7 +190,7 @@ void read_batches(Core& core, Reading reading, member::ReadCallback done) {
 
 void read_for_consumer(Core& core, Reading reading, member::ReadCallback done) {
     auto on_read = [&core, id = reading.topic, from = reading.from,
-                    done = std::move(done)](Result<Batches> batches) {
+                    done = std::move(done)](Result<Batches>&& batches) {
         if (batches || batches.error().code != Errc::kOutOfRange) return done(std::move(batches));
         const cluster::Topic* const partition = core.topic(id);
         const bool is_retained = partition != nullptr && from >= partition->log_start_offset();
@@ -214,3 +220,5 @@ std::int32_t leader_epoch_of(const cluster::Topic* partition, const member::Read
 }
 
 }  // namespace walrus::broker
+
+#pragma GCC diagnostic pop

@@ -298,7 +298,8 @@ ActiveProducer active_producer(const broker::ProducerInfo& info) {
 
 void list_producers(const std::shared_ptr<TimestampLookup>& lookup,
                     const std::weak_ptr<const void>& alive) {
-    broker::ProducersCallback on_listed = [=](Result<std::vector<broker::ProducerInfo>> producers) {
+    using Producers = std::vector<broker::ProducerInfo>;
+    broker::ProducersCallback on_listed = [=](Result<Producers>&& producers) {
         PartitionProducers& out = lookup->answer->response.topics[lookup->topic_index]
                                       .partitions[lookup->partition_index];
         if (!producers) {
