@@ -91,7 +91,7 @@ ExploreCommand::ExploreCommand(CLI::App& app, std::string command_line, bool& qu
     explore->add_option("--for", duration_,
                         "Time after which no further run starts (default: 10m)");
     explore->add_option("--runs", limits_.max_runs, "Maximum number of runs (default: no limit)")
-        ->check(CLI::PositiveNumber);
+        ->check(CLI::Range(std::int64_t{1}, INT64_MAX));
     explore->add_option("--shrink-for", shrink_duration_,
                         "Additional time for shrinking a failure (default: 10m)");
     explore->add_option("--seed", seed_, "Seed of the fault schedules (default: random)");
@@ -136,7 +136,7 @@ void ExploreCommand::add_crash_point_options(CLI::App& explore) {
     explore
         .add_option("--states", limits_.max_states,
                     "Maximum number of crash states to check (default: no limit)")
-        ->check(CLI::PositiveNumber);
+        ->check(CLI::Range(std::int64_t{1}, INT64_MAX));
     explore
         .add_option(
             "--replay", limits_.replay,
