@@ -27,8 +27,9 @@ from tidy_batches import Flags, batches, compile_flags, join_sources, restore_lo
 
 ROOT = Path(__file__).resolve().parent.parent
 OLDER = ROOT / "scripts" / "clang_tidy_older.txt"
-# Version 14, Debian 12's default, cannot parse the ranges of GCC 12's standard library.
-CLANG_TIDY = "clang-tidy-16" if shutil.which("clang-tidy-16") else "clang-tidy"
+# Version 14, Debian 12's default, cannot parse the ranges of GCC 12's standard library.  Version 22
+# is several times faster than 16, because it does not analyse system headers.
+CLANG_TIDY = next(filter(shutil.which, ("clang-tidy-22", "clang-tidy-16")), "clang-tidy")
 COMPILE_ERROR = "[clang-diagnostic-error]"
 PROJECT_INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]*"([^"\n]+)"', re.MULTILINE)
 
@@ -111,19 +112,18 @@ def check(paths: list[str], flags: Flags, build: Path, headers: str) -> tuple[li
     if ok:
         return paths, ""
     output = restore_locations(output, joined.name, origins)
-    # Only a finding in a file by itself counts, because the names of two files can collide.
-    named = set(re.findall(r"(?m)^(\S+):\d+:\d+: error", output))
-    rest = [path for path in paths if path not in named]
-    parts = [[path] for path in paths if path in named]
-    passed: list[str] = []
-    if not parts:
-        parts = [paths[:len(paths) // 2], paths[len(paths) // 2:]]
-    elif COMPILE_ERROR in output or not named <= set(paths):
-        parts += [rest] if rest else []
-    else:
-        passed = rest
+    named = {os.path.relpath(ROOT / name, ROOT)
+             for name in re.findall(r"(?m)^(\S+):\d+:\d+: error", output)}
+    rest = [path for path in paths if not named & closure(ROOT, path)]
+    if COMPILE_ERROR not in output and rest != paths:
+        return rest, output
+    # The names of two files can collide, so a compile error counts only in a file by itself.
+    suspects = [path for path in paths if path in named]
+    if not 0 < len(suspects) < len(paths):
+        suspects = paths[:len(paths) // 2]
+    parts = [suspects, [path for path in paths if path not in suspects]]
     results = [check(part, flags, build, headers) for part in parts]
-    return (passed + [path for clean, _ in results for path in clean],
+    return ([path for clean, _ in results for path in clean],
             "".join(findings for _, findings in results))
 
 

@@ -111,6 +111,7 @@ if $with_checks; then
         "libclang-rt$clang_suffix-dev"  # libFuzzer and sanitizers of clang
         "clang-tidy$clang_suffix"       # .clang-tidy
         clang-format         # .clang-format
+        procps               # scripts/checks/suite.py
         mold                 # links the test programs faster
         shellcheck           # scripts/lint.py, with the next two
         flake8
@@ -159,6 +160,10 @@ die() {
 missing_packages() {
     local package
     for package in "${packages[@]}"; do
+        # Version 22 is much faster, but Debian 12 has it only among its security updates.
+        if [[ $package == clang-tidy* ]] && apt-cache show clang-tidy-22 &>/dev/null; then
+            package=clang-tidy-22
+        fi
         grep -qx "$package" <<<"$installed" || echo "$package"
     done
 }
@@ -195,6 +200,7 @@ install_packages() {
     echo "setup.sh: installing ${missing[*]}"
     apt update ||
         die "apt-get update failed: is the package mirror reachable (proxy, DNS, sources)?"
+    mapfile -t missing < <(missing_packages)
     apt install -y --no-install-recommends "${missing[@]}" ||
         die "apt-get could not install: ${missing[*]}. This script is for Debian 12, Debian 13 and
 Ubuntu 24.04 with 'universe', and this system is $(os_field PRETTY_NAME). $other_systems"

@@ -1,6 +1,6 @@
 """Joins C++ sources into one text, so that clang-tidy analyses their headers only once.
 
-Nearly all of clang-tidy's time goes into the standard library's headers.  The sources are
+Most of clang-tidy's time goes into reading the same headers again.  The sources are
 concatenated and not included, because some checks look only at the main file.
 """
 
@@ -10,7 +10,7 @@ import shlex
 from collections import defaultdict
 from pathlib import Path
 
-BATCH_SIZE = 12
+BATCH_SIZE = 32
 INCLUDE = re.compile(r"[ \t]*#[ \t]*include\b")
 
 Flags = tuple[str, ...]
