@@ -9,6 +9,7 @@
 #include "harness/resilience/clients/run_builder.h"
 #include "harness/resilience/judgement.h"
 #include "harness/workload/payload.h"
+#include "harness/workload/test_clock.h"
 
 namespace walrus::harness {
 namespace {
@@ -16,8 +17,6 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
-
-constexpr std::uint64_t kMs = 1'000'000;
 
 class ProveTest : public ::testing::Test {
 protected:

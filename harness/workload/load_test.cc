@@ -9,12 +9,11 @@
 #include "harness/check/checker.h"
 #include "harness/driver/file_driver.h"
 #include "harness/driver/scratch_directory.h"
+#include "harness/workload/test_clock.h"
 #include "walrus/testing/seed.h"
 
 namespace walrus::harness {
 namespace {
-
-constexpr std::uint64_t kMs = 1'000'000;
 
 class LoadTest : public ::testing::Test {
 protected:

@@ -65,8 +65,11 @@ endif()
 # the compiler names, which spares the first build a run of the preprocessor for each file.
 find_program(WALRUS_CCACHE ccache)
 if(PROJECT_IS_TOP_LEVEL AND WALRUS_CCACHE AND NOT DEFINED CMAKE_CXX_COMPILER_LAUNCHER)
+  # The compiler allocates much memory in small pieces, so huge pages and larger caches speed it up.
+  set(tunables hugetlb=1 top_pad=67108864 tcache_count=1000)
+  list(JOIN tunables :glibc.malloc. tunables)
   set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=true
-                                  CCACHE_DEPEND=true
+                                  CCACHE_DEPEND=true GLIBC_TUNABLES=glibc.malloc.${tunables}
                                   CCACHE_SLOPPINESS=pch_defines,time_macros
                                   ${WALRUS_CCACHE})
 endif()

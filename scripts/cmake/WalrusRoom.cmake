@@ -52,12 +52,15 @@ if(WALRUS_BUILD_FUZZ)
   target_compile_options(walrus_sanitize INTERFACE -fsanitize=fuzzer-no-link)
 endif()
 
-# The sanitizer presets (configuration Debug) measure nothing, and optimising instrumented code is
-# slow, so their tests and cold code are not optimised at all.
-set(walrus_cold_options $<$<CONFIG:RelWithDebInfo>:${WALRUS_COLD_FLAGS}> $<$<CONFIG:Debug>:-O0>)
+set(walrus_cold_options $<$<CONFIG:RelWithDebInfo>:${WALRUS_COLD_FLAGS}>)
+# With -Og, GCC no longer sees which paths are impossible, and reports values on them as
+# uninitialised.
+set(walrus_test_options $<$<CONFIG:RelWithDebInfo>:-Og>
+                        $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 
-# Half of the compiler's work is reading headers.  WALRUS_UNITY reads a room's for twelve files at
-# once, and what nearly every file includes once for all: `headers` is a target that has it.
+# Most of the compiler's work is reading headers and instantiating their templates.  WALRUS_UNITY
+# does that once for a batch of files, and precompiles the headers that nearly every file includes.
+# This function defines the target `headers`, which owns one set of precompiled headers.
 function(walrus_common_headers headers libraries)
   file(CONFIGURE OUTPUT ${headers}.cc CONTENT "")
   add_library(${headers} OBJECT EXCLUDE_FROM_ALL ${CMAKE_CURRENT_BINARY_DIR}/${headers}.cc)
@@ -76,8 +79,9 @@ if(WALRUS_UNITY)
   target_compile_options(walrus_cold_headers PRIVATE ${walrus_cold_options})
   if(WALRUS_BUILD_TESTS)
     walrus_common_headers(walrus_test_headers GTest::gmock ${common} <gmock/gmock.h>)
-    target_compile_options(walrus_test_headers PRIVATE ${walrus_cold_options})
+    target_compile_options(walrus_test_headers PRIVATE ${walrus_test_options})
     walrus_common_headers(walrus_sim_headers GTest::gmock ${common} <gmock/gmock.h>)
+    target_compile_options(walrus_sim_headers PRIVATE ${walrus_cold_options})
   endif()
 endif()
 
@@ -168,7 +172,7 @@ function(walrus_target target)
   target_compile_features(${target} PUBLIC cxx_std_20)
   set_target_properties(${target} PROPERTIES CXX_EXTENSIONS OFF)
   if(WALRUS_UNITY)
-    set_target_properties(${target} PROPERTIES WALRUS_BATCH_SIZE 12)
+    set_target_properties(${target} PROPERTIES WALRUS_BATCH_SIZE 32)
     set_property(GLOBAL APPEND PROPERTY WALRUS_BATCHED ${target})
   endif()
   # Messages and debug information name files from the project's folder, wherever the clone lies.
@@ -215,16 +219,17 @@ function(walrus_test program)
     add_custom_target(walrus_${TEST_LABEL}_programs)
   endif()
   add_dependencies(walrus_${TEST_LABEL}_programs ${program})
-  if(WALRUS_SANITIZE AND TEST_LABEL STREQUAL sim)
-    # Cold code is not optimised at all here, and simulations spend most of their time in it.
-    walrus_target(${program} HEADERS walrus_sim_headers)
+  if(TEST_LABEL STREQUAL sim)
+    # Simulations and searches spend much of their time in the test's own code.
+    walrus_target(${program} COLD HEADERS walrus_sim_headers)
   else()
-    # What is tested is optimised in full; the tests themselves compile in two thirds of the time.
-    walrus_target(${program} COLD HEADERS walrus_test_headers)
+    # The code under test is optimised in full.  The tests take longer to compile than to run.
+    walrus_target(${program} HEADERS walrus_test_headers)
+    target_compile_options(${program} PRIVATE ${walrus_test_options})
   endif()
   target_compile_options(${program} PRIVATE $<$<CONFIG:RelWithDebInfo>:-g1>)
   if(WALRUS_UNITY)
-    set_target_properties(${program} PROPERTIES WALRUS_BATCH_SIZE 6)
+    set_target_properties(${program} PROPERTIES WALRUS_BATCH_SIZE 18)
   endif()
   target_link_libraries(${program} PRIVATE ${TEST_DEPS} GTest::gtest GTest::gmock
                                            GTest::gtest_main)

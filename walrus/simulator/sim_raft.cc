@@ -17,7 +17,7 @@ std::uint64_t mix(std::uint64_t hash, std::uint64_t value) {
     return hash ^ (hash >> 29);
 }
 
-raft_storage::Options store_options(SimHost& host, const SimRaftOptions& options) {
+raft_storage::Options raft_store_options(SimHost& host, const SimRaftOptions& options) {
     raft_storage::Options store;
     store.directory = "raft";
     store.cluster = options.cluster;
@@ -41,7 +41,7 @@ std::uint64_t hash_entry(std::uint64_t before, const raft::Entry& entry) {
 }
 
 Status SimRaft::format(SimHost& host, const SimRaftOptions& options, const raft::ConfState& conf) {
-    return raft_storage::Storage::format(store_options(host, options), conf);
+    return raft_storage::Storage::format(raft_store_options(host, options), conf);
 }
 
 Result<std::unique_ptr<SimMachine>> SimRaft::start(SimHost& host, std::uint8_t channel,
@@ -53,7 +53,7 @@ Result<std::unique_ptr<SimMachine>> SimRaft::start(SimHost& host, std::uint8_t c
 
 Status SimRaft::open() {
     Result<std::unique_ptr<raft_storage::Storage>> store =
-        raft_storage::Storage::open(store_options(host_, options_));
+        raft_storage::Storage::open(raft_store_options(host_, options_));
     if (!store) return std::move(store).error();
     store_ = *std::move(store);
     if (options_.make_state) state_ = options_.make_state(host_);

@@ -17,7 +17,7 @@ using testing::CrashKind;
 using testing::SimEnv;
 using testing::Unsynced;
 
-constexpr std::uint64_t kFileSize = 64 << 10;
+constexpr std::uint64_t kWalFileBytes = 64 << 10;
 
 std::string record_text(std::uint64_t i) {
     return "record " + std::to_string(i) + std::string(i * 37 % 900, 'r');
@@ -34,7 +34,7 @@ protected:
         options.threading = Threading::kInline;
         options.durability = DurabilityClass::kProcess;
         options.backend = Backend::kBuffered;
-        options.file_size = options.ring_size = kFileSize;
+        options.file_size = options.ring_size = kWalFileBytes;
         options.limits.max_batch_bytes = options.limits.max_record_bytes = 8 << 10;
         return options;
     }
@@ -77,7 +77,7 @@ protected:
     // Position of a batch frame in the middle of a file.
     std::uint64_t frame_in(std::uint64_t number) {
         std::uint64_t position = 0;
-        EXPECT_TRUE(dump(options(env_), {.from = Lsn{number * kFileSize + kFileSize / 2}},
+        EXPECT_TRUE(dump(options(env_), {.from = Lsn{number * kWalFileBytes + kWalFileBytes / 2}},
                          [&](const DumpedFrame& frame) {
                              position = frame.position;
                              return frame.type != "batch" || frame.body_bytes < 100;
@@ -133,7 +133,7 @@ TEST_F(VerifyTest, DamageInEachFileIsListedWithItsPlace) {
     ASSERT_EQ(report->damage.size(), 2U);
     EXPECT_EQ(report->damage[0].file, file(1));
     EXPECT_EQ(report->damage[0].position, first);
-    EXPECT_EQ(report->damage[0].lsn, Lsn{kFileSize + first});
+    EXPECT_EQ(report->damage[0].lsn, Lsn{kWalFileBytes + first});
     EXPECT_TRUE(report->damage[0].acknowledged);
     EXPECT_EQ(report->damage[1].file, file(3));
     EXPECT_EQ(report->damage[1].position, second);
@@ -156,7 +156,7 @@ TEST_F(VerifyTest, ATornTailIsToldFromAcknowledgedDamage) {
         torn = frame.lsn;
         return frame.type != "create-topic" || frame.topic != "b";
     }));
-    killed->flip_bit(shard_file("ring"), 8 * (torn.value % kFileSize + 20));
+    killed->flip_bit(shard_file("ring"), 8 * (torn.value % kWalFileBytes + 20));
     const auto report = verify(options(*killed));
     ASSERT_TRUE(report);
     EXPECT_TRUE(report->ok());
@@ -191,8 +191,8 @@ TEST_F(VerifyTest, DumpNamesTopicsFromTheMiddleOfTheLog) {
     bool snapshot = false;
     std::uint64_t batches = 0;
     ASSERT_TRUE(dump(
-        options(env_), {.shard = 0, .from = Lsn{2 * kFileSize}}, [&](const DumpedFrame& frame) {
-            EXPECT_GE(frame.lsn, Lsn{2 * kFileSize});
+        options(env_), {.shard = 0, .from = Lsn{2 * kWalFileBytes}}, [&](const DumpedFrame& frame) {
+            EXPECT_GE(frame.lsn, Lsn{2 * kWalFileBytes});
             snapshot = snapshot || frame.type == "snapshot";
             if (frame.type != "batch") return true;
             EXPECT_TRUE(snapshot);

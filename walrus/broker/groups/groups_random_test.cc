@@ -28,9 +28,9 @@ struct Client {
     std::uint64_t life = 0;  // Answers of earlier lives are not looked at, only counted.
 };
 
-class World {
+class GroupWorld {
 public:
-    explicit World(std::uint64_t seed) : fixture_(seed), random_(seed + 1), clients_(6) {
+    explicit GroupWorld(std::uint64_t seed) : fixture_(seed), random_(seed + 1), clients_(6) {
         clients_[4].instance_id = "static-a";
         clients_[5].instance_id = "static-b";
     }
@@ -237,7 +237,7 @@ TEST(GroupsRandom, WhateverMembersDoTheGroupKeepsItsPromises) {
     std::int32_t generations = 0;
     for (std::uint64_t run = 0; run < 40 && !::testing::Test::HasFailure(); ++run) {
         SCOPED_TRACE("WALRUS_SEED=" + std::to_string(seed) + " run " + std::to_string(run));
-        World world(seed + run * 1000);
+        GroupWorld world(seed + run * 1000);
         world.trouble(600);
         world.settle();
         generations += world.generations();

@@ -94,9 +94,9 @@ TEST_F(TailCacheTest, OneReadServesAConsumerThatIsSeveralPagesBehind) {
 }
 
 TEST_F(TailCacheTest, GrowsToItsLimitForALaggingConsumerAndShrinksWhenThatCatchesUp) {
-    constexpr std::uint64_t kLimitBytes = 8 << 20;
+    constexpr std::uint64_t kCacheBytes = 8 << 20;
     constexpr std::uint64_t kBatchBytes = 64 << 10;
-    TailCache cache(kLimitBytes);
+    TailCache cache(kCacheBytes);
     const std::string batch = sized_batch(1, kBatchBytes - 100);
     std::uint64_t end = 0;
     // Returns whether the last read of a consumer that stays `lag_bytes` behind was served.
@@ -115,7 +115,7 @@ TEST_F(TailCacheTest, GrowsToItsLimitForALaggingConsumerAndShrinksWhenThatCatche
     EXPECT_EQ(cache.size_bytes(), 2U << 20);
     EXPECT_TRUE(consume(6 << 20));
     EXPECT_FALSE(consume(9 << 20));
-    EXPECT_EQ(cache.size_bytes(), kLimitBytes);
+    EXPECT_EQ(cache.size_bytes(), kCacheBytes);
     EXPECT_TRUE(consume(kBatchBytes));
     EXPECT_EQ(cache.size_bytes(), 2U << 20);
 }

@@ -20,7 +20,7 @@ constexpr std::uint64_t kFreeBytes = 4 << 20;
 // Other metadata entries cannot push the limit below this size.
 constexpr std::uint64_t kMinLimitBytes = 1 << 20;
 // The ids of one slice must fit into a command, which has 128 KiB with the smallest WAL files.
-constexpr std::uint64_t kSliceBytes = 64 << 10;
+constexpr std::uint64_t kIdSliceBytes = 64 << 10;
 
 // Returns the size of the two metadata entries of an id without an unfinished transaction.
 std::uint64_t id_bytes(std::string_view name, cluster::ProducerId producer) {
@@ -123,7 +123,7 @@ std::vector<TransactionalIds::Removal> TransactionalIds::take_removable(
         const Candidate oldest = oldest_first_.top();
         const bool expired = is_expired(oldest, wall_ms);
         const bool is_in_excess = removals.size() < excess_ids || bytes_left >= target;
-        if ((!expired && !is_in_excess) || bytes_ - bytes_left >= kSliceBytes) break;
+        if ((!expired && !is_in_excess) || bytes_ - bytes_left >= kIdSliceBytes) break;
         oldest_first_.pop();
         const std::string& name = state.note(producer_note(oldest.producer)).text;
         const Transaction stored = find_transaction(state, name);

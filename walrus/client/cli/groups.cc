@@ -24,7 +24,7 @@ struct GroupsArguments {
     std::vector<std::string> unset;
 };
 
-Result<std::unique_ptr<KafkaAdmin>> open(const Context& context) {
+Result<std::unique_ptr<KafkaAdmin>> open_group_admin(const Context& context) {
     auto options = context.kafka_options();
     if (!options) return std::move(options).error();
     return KafkaAdmin::open(std::move(*options));
@@ -53,7 +53,7 @@ std::int64_t total_lag(const GroupDescription& group) {
 }
 
 ExitCode list(const Context& context, const GroupsArguments&) {
-    const auto admin = open(context);
+    const auto admin = open_group_admin(context);
     if (!admin) return context.fail(admin.error());
     KafkaGroups groups = groups_of(context, **admin);
     const auto listed = groups.list();
@@ -163,7 +163,7 @@ void print_group(const Context& context, const GroupDescription& group) {
 }
 
 ExitCode describe(const Context& context, const GroupsArguments& arguments) {
-    const auto admin = open(context);
+    const auto admin = open_group_admin(context);
     if (!admin) return context.fail(admin.error());
     KafkaGroups groups = groups_of(context, **admin);
     Json all = Json::array();
@@ -182,7 +182,7 @@ ExitCode describe(const Context& context, const GroupsArguments& arguments) {
 }
 
 ExitCode remove(const Context& context, const GroupsArguments& arguments) {
-    const auto admin = open(context);
+    const auto admin = open_group_admin(context);
     if (!admin) return context.fail(admin.error());
     if (!context.confirmed(fmt::format("Delete these groups and their offsets: {}?",
                                        fmt::join(arguments.groups, ", "))))
@@ -202,7 +202,7 @@ ExitCode remove(const Context& context, const GroupsArguments& arguments) {
 ExitCode reset(const Context& context, const GroupsArguments& arguments) {
     const auto to = parse_start_position(arguments.to);
     if (!to) return context.fail(to.error());
-    const auto admin = open(context);
+    const auto admin = open_group_admin(context);
     if (!admin) return context.fail(admin.error());
     auto topic = (*admin)->topic(arguments.topic);
     if (!topic) return context.fail(topic.error());
@@ -243,7 +243,7 @@ ExitCode reset(const Context& context, const GroupsArguments& arguments) {
 }
 
 ExitCode delete_group_offsets(const Context& context, const GroupsArguments& arguments) {
-    const auto admin = open(context);
+    const auto admin = open_group_admin(context);
     if (!admin) return context.fail(admin.error());
     if (!context.confirmed(fmt::format("Delete the offsets of group {} in topic {}?",
                                        arguments.group, arguments.topic)))
@@ -260,7 +260,7 @@ ExitCode delete_group_offsets(const Context& context, const GroupsArguments& arg
 }
 
 ExitCode show_group_configs(const Context& context, const GroupsArguments& arguments) {
-    const auto admin = open(context);
+    const auto admin = open_group_admin(context);
     if (!admin) return context.fail(admin.error());
     KafkaGroups groups = groups_of(context, **admin);
     Json all = Json::array();
@@ -297,7 +297,7 @@ ExitCode alter_group_configs(const Context& context, const GroupsArguments& argu
     for (const std::string& name : arguments.unset) changes.emplace_back(name, std::nullopt);
     if (changes.empty())
         return context.usage("nothing to alter; specify --config name=value or --unset name");
-    const auto admin = open(context);
+    const auto admin = open_group_admin(context);
     if (!admin) return context.fail(admin.error());
     KafkaGroups groups = groups_of(context, **admin);
     Json all = Json::array();

@@ -11,7 +11,7 @@ namespace {
 using protocol::kafka::ApiKey;
 
 // A delayed response is checked this often, because the quota can be removed meanwhile.
-constexpr std::uint64_t kRecheckMs = 1'000;
+constexpr std::uint64_t kQuotaRecheckMs = 1'000;
 constexpr std::uint64_t kUnlimited = std::numeric_limits<std::uint64_t>::max();
 
 // Clients of these versions expect that the broker has already waited for the throttle time.
@@ -67,7 +67,7 @@ void QuotaThrottle::send_when_due() {
     guard_.loop().cancel(std::exchange(timer_, 0));
     const std::uint64_t left_ms = is_ending_ ? 0 : pace_.throttle_ms();
     if (left_ms == 0) return send_delayed();
-    timer_ = guard_.loop().after_ms(std::min(left_ms, kRecheckMs), [this] {
+    timer_ = guard_.loop().after_ms(std::min(left_ms, kQuotaRecheckMs), [this] {
         timer_ = 0;
         guard_.catch_up();
         send_when_due();

@@ -31,9 +31,6 @@ walrus_test(walrus_sim_broker_mutants_test LABEL sim SOURCES sim_broker_mutants_
             DEPS walrus_broker_simulator ${allocator})
 target_sources(walrus_sim_broker_mutants_test PRIVATE ${mutated_sources})
 target_compile_definitions(walrus_sim_broker_mutants_test PRIVATE WALRUS_BROKER_MUTANTS)
-if(WALRUS_UNITY)
-  set_target_properties(walrus_sim_broker_mutants_test PROPERTIES WALRUS_BATCH_SIZE 16)
-endif()
 
 # The known bugs of cluster/metadata/mutants.h that cost progress.  The linker prefers the objects
 # of walrus_cluster_mutants to those in the libraries.

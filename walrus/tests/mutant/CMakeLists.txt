@@ -2,7 +2,7 @@
 #
 # It is walrusd but for second copies of the sources that ask for a defect; the rest comes from the
 # same archives.  The linker takes what it is given as objects before it looks into archives, so
-# such a source must be an object of its own there: it is left out of unity builds.
+# these sources form a batch of their own in each module, which this program replaces as a whole.
 if(WALRUS_BUILD_TESTS)
   set(walrus ${PROJECT_SOURCE_DIR}/walrus)
   set(wal_sources ${walrus}/wal/write/log_writer_commit.cc)
@@ -11,13 +11,16 @@ if(WALRUS_BUILD_TESTS)
   set(node_kafka_sources ${walrus}/node/kafka/group_requests.cc)
   foreach(room wal broker node_kafka)
     set_source_files_properties(${${room}_sources} TARGET_DIRECTORY walrus_${room}
-                                PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+                                PROPERTIES WALRUS_BATCH defective)
   endforeach()
+  # The simulator's mutants replace this source too, so it can be in neither batch.
+  set_source_files_properties(${walrus}/broker/partition/partition_reader.cc TARGET_DIRECTORY
+                              walrus_broker PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
   add_executable(walrusd-mutant mutant_main.cc defects.cc ${walrus}/node/main.cc ${wal_sources}
                  ${broker_sources} ${node_kafka_sources})
   walrus_target(walrusd-mutant)
-  set_target_properties(walrusd-mutant PROPERTIES WALRUS_BATCH_SIZE 0
+  set_target_properties(walrusd-mutant PROPERTIES
                         RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/walrus/node)
   set_source_files_properties(${walrus}/node/main.cc PROPERTIES SKIP_PRECOMPILE_HEADERS ON
                               COMPILE_DEFINITIONS main=walrusd_main)

@@ -8,8 +8,8 @@
 namespace walrus::wal {
 namespace {
 
-constexpr std::uint64_t kChunkBytes = env::ChunkArena::kSlotBytes;
-constexpr std::uint64_t kTopicWeightBytes = kChunkBytes / 32;
+constexpr std::uint64_t kDemandChunkBytes = env::ChunkArena::kSlotBytes;
+constexpr std::uint64_t kTopicWeightBytes = kDemandChunkBytes / 32;
 constexpr std::uint64_t kCreditPerHotChunk = 2;
 // A consumer of 500 partitions passes over about this many chunks before it returns to the first.
 constexpr std::uint64_t kMaxCreditChunks = 256;
@@ -33,7 +33,7 @@ bool ChunkDemand::add(Demand& demand, std::uint32_t topic_id, std::uint64_t leng
     demand.read_bytes += length;
     demand.topics |= std::uint64_t{1} << (topic_id % 64);
     const auto topics = static_cast<std::uint64_t>(std::popcount(demand.topics));
-    if (demand.is_hot || demand.read_bytes + topics * kTopicWeightBytes < kChunkBytes / 2)
+    if (demand.is_hot || demand.read_bytes + topics * kTopicWeightBytes < kDemandChunkBytes / 2)
         return false;
     demand.is_hot = true;
     if (now_ns >= credit_expires_ns_) credit_chunks_ = 0;
@@ -47,11 +47,11 @@ bool ChunkDemand::note_miss(Lsn chunk, std::uint32_t topic_id, std::uint64_t len
     Demand& demand = demand_of(chunk);
     // An evicted chunk must become hot again, or each small read of it would load it whole.  If it
     // was evicted before its readers were done, the cache is too small to try again soon.
-    if (demand.was_loaded) demand = {.has_failed = demand.read_bytes < kChunkBytes / 4 * 3};
+    if (demand.was_loaded) demand = {.has_failed = demand.read_bytes < kDemandChunkBytes / 4 * 3};
     if (demand.read_bytes == 0 && predict(chunk, now_ns)) return true;
     Demand& counted = demand_of(chunk);
     add(counted, topic_id, length, now_ns);
-    if (counted.has_failed) return counted.read_bytes >= 2 * kChunkBytes;
+    if (counted.has_failed) return counted.read_bytes >= 2 * kDemandChunkBytes;
     return counted.is_hot || counted.is_predicted;
 }
 
@@ -77,13 +77,13 @@ bool ChunkDemand::predict(Lsn chunk, std::uint64_t now_ns) {
 std::uint64_t ChunkDemand::note_load(Lsn chunk) {
     Demand& demand = demand_of(chunk);
     demand.was_loaded = true;
-    constexpr std::uint64_t kRecordBytes = kChunkBytes / 8 * 7;  // The rest may be padding.
+    constexpr std::uint64_t kRecordBytes = kDemandChunkBytes / 8 * 7;  // The rest may be padding.
     return kRecordBytes - std::min(demand.read_bytes, kRecordBytes - 1);
 }
 
 void ChunkDemand::note_failed_load(Lsn chunk) {
     Demand& demand = demand_of(chunk);
-    if (demand.has_failed) demand.read_bytes = kChunkBytes;
+    if (demand.has_failed) demand.read_bytes = kDemandChunkBytes;
     demand.has_failed = true;
 }
 

@@ -22,7 +22,7 @@ struct MayStopArguments {
     bool wait = false;
 };
 
-std::uint64_t now_ms() {
+std::uint64_t monotonic_ms() {
     return system_clock().monotonic_ns() / 1'000'000;
 }
 
@@ -62,10 +62,10 @@ void print_answer(const Json& answer) {
 }
 
 ExitCode may_stop(const Context& context, const MayStopArguments& arguments) {
-    const std::uint64_t deadline_ms = now_ms() + context.timeout_ms;
+    const std::uint64_t deadline_ms = monotonic_ms() + context.timeout_ms;
     Result<Json> answer = ask(context, arguments);
-    while (arguments.wait && !is_yes(answer) && may_change(answer) && now_ms() < deadline_ms &&
-           !interrupted()) {
+    while (arguments.wait && !is_yes(answer) && may_change(answer) &&
+           monotonic_ms() < deadline_ms && !interrupted()) {
         ::poll(nullptr, 0, kLookMs);  // Until the next look, or a signal.
         answer = ask(context, arguments);
     }
