@@ -2,10 +2,19 @@
 # Builds walrusd as it was at an earlier commit, and prints the path of the program.  The upgrade
 # tests run it beside the current build.  It has the options of the preset gate, so the compiler
 # cache already has the modules that have not changed since then.
-#   build_release.sh COMMIT
+#   build_release.sh [--unoptimized] COMMIT
+#     --unoptimized   compile with Clang and -O0, which is faster but useless for measurements
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
+tree=build/gate
+options=(-D WALRUS_BUILD_BENCH=OFF -D WALRUS_BUILD_HARNESS=OFF)
+if [[ ${1:-} == --unoptimized ]]; then
+    shift
+    tree=build/unoptimized
+    options+=(--toolchain "$PWD/scripts/cmake/clang.cmake" -D WALRUS_BUILD_TESTS=OFF
+        -D WALRUS_COLD_FLAGS=-O0 -D "CMAKE_CXX_FLAGS_RELWITHDEBINFO=-O0 -w")
+fi
 if [[ $# -ne 1 || $1 == -* ]]; then
     sed -n '2,/^set /{/^set /d;s/^# \?//;p}' "${BASH_SOURCE[0]}"
     [[ ${1:-} == --help ]] && exit 0
@@ -17,14 +26,18 @@ if ! commit=$(git rev-parse --quiet --verify "$1^{commit}"); then
 fi
 
 source=$PWD/build/releases/$commit
-program=$source/build/gate/walrus/node/walrusd
-if [[ ! -x $program ]]; then
-    mkdir -p "$source"
+program=$source/$tree/walrus/node/walrusd
+# The compiler cache cannot share Clang's precompiled headers among clones, so keep the program.
+kept=$program
+[[ $tree == build/gate ]] || kept=${XDG_CACHE_HOME:-$HOME/.cache}/walrus/releases/$commit/walrusd
+if ! "$kept" --version &>/dev/null; then
+    mkdir -p "$source" "${kept%/*}"
     git archive "$commit" | tar -x -C "$source"
     (
         cd "$source"
-        cmake --preset gate -D WALRUS_BUILD_BENCH=OFF -D WALRUS_BUILD_HARNESS=OFF
-        cmake --build build/gate --target walrusd
+        cmake --preset gate -B "$tree" "${options[@]}"
+        cmake --build "$tree" --target walrusd
     ) >&2
+    cp "$program" "$kept.$$" && mv "$kept.$$" "$kept"
 fi
-echo "$program"
+echo "$kept"

@@ -46,8 +46,9 @@ previous_release=3a9baba
 
 rules=(layers tidy lint self-tests format)
 ci_steps=(slow faults rare-faults java object-store upgrade sanitized threads clang-tidy)
-sliced_steps=(scenarios partitions mutants stores differential spec-full dev-programs dev-scripts
-    tsan fuzz headers gray gray-kafka gray-full)
+# The scenarios come first, so that the other steps are built while they wait.
+sliced_steps=(gray gray-full gray-kafka scenarios partitions mutants stores differential spec-full
+    dev-programs dev-scripts tsan fuzz headers)
 declare -A part_counts=([scenarios]=3 [dev-programs]=4 [dev-scripts]=3 [tsan]=2 [gray-kafka]=3
     [gray-full]=7)
 declare -A suites=(
@@ -163,12 +164,13 @@ check_format() {
 # run_suite STEP ARGUMENT...: runs the scenarios of a step.  They mostly wait, so several run at a
 # time.
 run_suite() {
-    local shard=()
-    [[ $1 != *.* ]] || shard=(--shard "$(shard_of "$1")")
+    local options=()
+    [[ $1 != *.* ]] || options=(--shard "$(shard_of "$1")")
+    [[ -f $prepared/all ]] || options+=(--background "$preparer")
     rm -rf "build/$1/bundles"
     build gate walrus-harness walrus-cli walrusd-mutant &&
         scripts/checks/suite.py build/gate/harness/walrus-harness "${suites[${1%.*}]}" \
-            --out "build/$1/bundles" "${shard[@]}" "${@:2}"
+            --out "build/$1/bundles" "${options[@]}" "${@:2}"
 }
 # Safety is checked as strictly as ever.  Recovery times depend on a machine that is kept busy.
 busy_host=(--set check.timeout_multiplier=4)
@@ -241,7 +243,7 @@ differential() {
 # Does the part of a step that only needs CPU time.
 prepare() {
     case ${1%.*} in
-        upgrade) scripts/build_release.sh "$previous_release" ;;
+        upgrade) scripts/build_release.sh --unoptimized "$previous_release" ;;
         sanitized) build dev walrus_e2e_programs ;;
         threads) build tsan walrusd ;;
         clang-tidy) configure editor && scripts/clang_tidy.py build/editor ;;
@@ -298,8 +300,6 @@ run_step() {
     building finish_preparing "$1" || code=$?
     touch "$prepared/started"
     ((code == 0)) || return "$code"
-    # The gray failures have limits on time, and the harness gives no verdict on a busy host.
-    [[ $1 != gray* ]] || building await_prepared all
     case ${1%.*} in
         layers) scripts/check_layers.py ;;
         tidy) scripts/tidy.py ;;
@@ -338,8 +338,8 @@ run_step() {
             install_kafka && install --with-minio && run_suite "$1" --jobs 3 "${busy_host[@]}"
             ;;
         partitions | mutants) run_suite "$1" --jobs 3 "${busy_host[@]}" ;;
-        gray) run_suite "$1" --jobs 2 --timed ;;
-        gray-full) install_kafka && run_suite "$1" --jobs 2 --timed ;;
+        gray) run_suite "$1" --jobs 4 --timed ;;
+        gray-full) install_kafka && run_suite "$1" --jobs 3 --timed ;;
         gray-kafka) install_kafka && run_suite "$1" --timed --limits-may-be-missed ;;
         *) echo "check.sh: the step '$1' has no command" && return 1 ;;
     esac
@@ -371,7 +371,8 @@ if $lists; then
     exit 0
 fi
 
-mkdir -p "$logs"
+mkdir -p "$logs" "${passed_steps%/*}"
+find "${passed_steps%/*}" -mindepth 1 -mtime +30 \( -type f -o -empty \) -delete
 if ! $setup || step setup scripts/setup.sh; then
     start_preparing
     for name in "${steps[@]}"; do

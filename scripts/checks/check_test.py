@@ -140,6 +140,19 @@ class Results(InClone):
         self.suite(r"scenario exit code\na 0\n", 139, code=1)
         self.suite(r"scenario exit code\na skipped\n", 11, code=1)
 
+    def test_background_builds_pause_only_while_a_scenario_is_repeated(self):
+        with subprocess.Popen(["sh", "-c", "setsid sh -c 'echo $$; exec cat'; true"], text=True,
+                              stdin=subprocess.PIPE, stdout=subprocess.PIPE) as build:
+            status = f"/proc/{int(build.stdout.readline())}/status"
+            # The stop signal is pending until the process gets a CPU.
+            is_paused = f"grep -Eq 'stopped|ShdPnd.*40000' {status} {status}"
+            self.script("harness", f"{is_paused} && code=0 || code=11\n"
+                                   "echo scenario exit code; echo a $code; exit $code")
+            output = self.command("scripts/checks/suite.py", "./harness", "s.toml", "--out=out",
+                                  "--timed", f"--background={build.pid}")
+            self.assertRegex(output, r"(?s)a 11.*a 0")
+            self.command("sh", "-c", is_paused, code=1)
+
     def test_only_a_busy_host_excuses_a_timed_scenario(self):
         rows = r"\nscenario exit code\na 0\nb 11\n"
         self.assertIn("No verdict: ", self.suite("b: inconclusive" + rows, 11, "--timed", code=0))

@@ -2,10 +2,14 @@
 """Runs a suite of fault scenarios for scripts/check.sh, and counts its results."""
 
 import argparse
+import os
 import re
 import shlex
+import signal
 import subprocess
 import sys
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 PASSED, NO_VERDICT, LIVENESS_VIOLATION, SKIPPED = "0", "11", "21", "skipped"
@@ -32,6 +36,23 @@ def run(command: list[str]) -> tuple[dict[str, str], str]:
     return codes, output
 
 
+@contextmanager
+def paused(roots: list[int]) -> Iterator[None]:
+    """Stops the processes and their descendants.  Ninja gives each compiler its own group."""
+    processes = list(roots)
+    try:
+        for pid in processes:
+            with suppress(OSError):
+                os.kill(pid, signal.SIGSTOP)
+            children = subprocess.run(["pgrep", "-P", str(pid)], capture_output=True, check=False)
+            processes += map(int, children.stdout.split())
+        yield
+    finally:
+        for pid in processes:
+            with suppress(OSError):
+                os.kill(pid, signal.SIGCONT)
+
+
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     add = parser.add_argument
@@ -44,6 +65,8 @@ def parse_arguments() -> argparse.Namespace:
     add("--timed", action="store_true",
         help="the limits need a quiet host: repeat a scenario without a verdict alone, and count "
              "it as skipped if the host is still busy")
+    add("--background", type=int, action="append", default=[], metavar="PID",
+        help="pause this process and its descendants while a scenario is repeated")
     add("--limits-may-be-missed", action="store_true",
         help="accept liveness violations, for a system that does not promise the limits")
     return parser.parse_args()
@@ -51,6 +74,9 @@ def parse_arguments() -> argparse.Namespace:
 
 def main() -> int:
     options = parse_arguments()
+    # The paused processes must be resumed however this program ends.
+    for ending in (signal.SIGTERM, signal.SIGHUP):
+        signal.signal(ending, lambda number, _: sys.exit(128 + number))
     command = [options.harness, "run", options.suite, *(f"--set={item}" for item in options.set)]
     codes, _ = run([*command, "--quiet", f"--out={options.out}", f"--jobs={options.jobs}",
                     *([f"--shard={options.shard}"] if options.shard else [])])
@@ -59,7 +85,8 @@ def main() -> int:
     for number, (name, code) in enumerate(codes.items()):
         alone = [*command, f"--scenario={name}"] if name else command
         if code == NO_VERDICT and options.timed and name:
-            again, output = run([*alone, "--quiet", f"--out={options.out}/again-{number}"])
+            with paused(options.background):
+                again, output = run([*alone, "--quiet", f"--out={options.out}/again-{number}"])
             code = again.get("") or again[name]
             # An invalid run has the same exit code, and is a failure on any host.
             if code == NO_VERDICT and ": inconclusive" in output and ": invalid" not in output:
