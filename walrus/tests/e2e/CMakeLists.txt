@@ -118,7 +118,7 @@ endforeach()
 
 # CTest starts the tests with the highest cost first, so that no long test runs alone at the end.
 set_tests_properties(e2e.cluster_refusal_test e2e.cluster_tls_test e2e.full_disks_test
-                     e2e.released_test PROPERTIES COST 100)
+                     e2e.backup_test e2e.released_test PROPERTIES COST 100)
 
 # What earlier releases left behind: of the engine, too.
 add_executable(walrus_log_contents log_contents.cc)

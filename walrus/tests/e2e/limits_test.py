@@ -61,6 +61,10 @@ def peak_memory(server: Walrusd) -> int:
 
 @on_one_and_three
 class Limits:
+    # With sanitizers on a busy host, these requests can outlast the default timeout.  The broker
+    # would then close its clients' connections, and the failovers would add syncs.
+    flags = ("--broker-session-timeout-ms=30000",)
+
     def syncs(self) -> int:
         found = re.compile(r"^walrus_fsync_duration_seconds_count (\d+)$", re.M)
         return sum(int(found.search(server.get("/metrics"))[1]) for server in self.servers)
