@@ -42,6 +42,11 @@ if(WALRUS_SANITIZE)
   # builds without sanitizers keep this warning.
   target_compile_options(walrus_sanitize INTERFACE
                          $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
+  if(WALRUS_SANITIZE MATCHES undefined AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+    # UBSan's tables hold millions of pointers, which each start of a program would relocate.
+    target_link_options(walrus_sanitize INTERFACE
+                        $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-no-pie>)
+  endif()
   if(WALRUS_SANITIZE MATCHES thread)
     # asio has fences, which TSan does not follow; it has no wrong reports for want of them here.
     target_compile_options(walrus_sanitize INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wno-tsan>)
@@ -52,6 +57,11 @@ if(WALRUS_BUILD_FUZZ)
   target_compile_options(walrus_sanitize INTERFACE -fsanitize=fuzzer-no-link)
 endif()
 
+# The sanitizer presets use -Og.  With that level throughout, the end-to-end tests would lose more
+# time in every run than the compiler saves once.
+if(WALRUS_SANITIZE)
+  set(walrus_hot_options $<$<CONFIG:Debug>:-O1>)
+endif()
 set(walrus_cold_options $<$<CONFIG:RelWithDebInfo>:${WALRUS_COLD_FLAGS}>)
 # With -Og, GCC no longer sees which paths are impossible, and reports values on them as
 # uninitialised.
@@ -75,13 +85,14 @@ if(WALRUS_UNITY)
              <filesystem> <functional> <map> <memory> <mutex> <optional> <random> <set> <span>
              <string> <string_view> <thread> <unordered_map> <utility> <variant> <vector>)
   walrus_common_headers(walrus_headers "" ${common})
+  target_compile_options(walrus_headers PRIVATE ${walrus_hot_options})
   walrus_common_headers(walrus_cold_headers "" ${common})
   target_compile_options(walrus_cold_headers PRIVATE ${walrus_cold_options})
   if(WALRUS_BUILD_TESTS)
     walrus_common_headers(walrus_test_headers GTest::gmock ${common} <gmock/gmock.h>)
     target_compile_options(walrus_test_headers PRIVATE ${walrus_test_options})
     walrus_common_headers(walrus_sim_headers GTest::gmock ${common} <gmock/gmock.h>)
-    target_compile_options(walrus_sim_headers PRIVATE ${walrus_cold_options})
+    target_compile_options(walrus_sim_headers PRIVATE ${walrus_cold_options} ${walrus_hot_options})
   endif()
 endif()
 
@@ -162,6 +173,7 @@ function(walrus_target target)
     set(TARGET_HEADERS walrus_cold_headers)
   elseif(NOT TARGET_HEADERS)
     set(TARGET_HEADERS walrus_headers)
+    target_compile_options(${target} PRIVATE ${walrus_hot_options})
   endif()
   if(WALRUS_UNITY)
     target_precompile_headers(${target} REUSE_FROM ${TARGET_HEADERS})
@@ -222,6 +234,7 @@ function(walrus_test program)
   if(TEST_LABEL STREQUAL sim)
     # Simulations and searches spend much of their time in the test's own code.
     walrus_target(${program} COLD HEADERS walrus_sim_headers)
+    target_compile_options(${program} PRIVATE ${walrus_hot_options})
   else()
     # The code under test is optimised in full.  The tests take longer to compile than to run.
     walrus_target(${program} HEADERS walrus_test_headers)
