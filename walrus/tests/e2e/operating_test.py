@@ -16,7 +16,8 @@ from pathlib import Path
 
 from lib.server_case import ServerCase
 from lib.waiting import PATIENCE_S, until
-from lib.walrusd_process import ANY_PORTS, Walrusd, clean_environment, run_walrusd, skip_under_ubsan
+from lib.walrusd_process import (ANY_PORTS, Walrusd, clean_environment, has_ubsan, run_walrusd,
+                                 skip_under_ubsan)
 
 
 class Signals(ServerCase):
@@ -134,11 +135,14 @@ class Configuring(ServerCase):
                     "hold_cluster_version", "balance_replicas", "forget_offline_data_dirs",
                     "object_store_read_only", "restore_from_object_store",
                     "errors_deadletterqueue_auto_create_topics_enable")
-        for name in ("config", *names):
+        endings = (["--check-config"], ["--node-id=3"], ["--no-such-flag"], [])
+        # A sanitized program starts slowly, so there the flags take turns with the endings.
+        stride = len(endings) if has_ubsan() else 1
+        for number, name in enumerate(("config", *names)):
             if name in switches or name.startswith("sasl_oauthbearer_allow_"):
                 continue
             flag = "--" + name.replace("_", "-")
-            for rest in (["--check-config"], ["--node-id=3"], ["--no-such-flag"], []):
+            for rest in endings[number % stride::stride]:
                 done = run_walrusd(flag, *rest)
                 self.assertEqual((done.returncode, done.stderr),
                                  (2, f"walrusd: {flag} needs a value\n"), rest)

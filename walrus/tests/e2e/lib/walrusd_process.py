@@ -26,9 +26,13 @@ def assert_no_sanitizer_report(stderr: str) -> None:
         raise AssertionError(f"walrusd printed a sanitizer report:\n{stderr[line_start:]}")
 
 
+def has_ubsan() -> bool:
+    return b"__ubsan_handle" in Path(os.environ["WALRUSD"]).read_bytes()
+
+
 def skip_under_ubsan() -> None:
     """Skips a test that exhausts file descriptors.  UBSan then reports errors that are false."""
-    if b"__ubsan_handle" in Path(os.environ["WALRUSD"]).read_bytes():
+    if has_ubsan():
         raise unittest.SkipTest("UBSan needs free file descriptors")
 
 
