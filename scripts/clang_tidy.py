@@ -31,6 +31,8 @@ OLDER = ROOT / "scripts" / "clang_tidy_older.txt"
 # is several times faster than 16, because it does not analyse system headers.
 CLANG_TIDY = next(filter(shutil.which, ("clang-tidy-22", "clang-tidy-16")), "clang-tidy")
 COMPILE_ERROR = "[clang-diagnostic-error]"
+# Version 22 does not see that SnapshotMap::emplace() moves its parameter.
+FALSE_FINDING = re.compile(r"/snapshot_map\.h:.*parameter 'value'.*unnecessary-value-param")
 PROJECT_INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]*"([^"\n]+)"', re.MULTILINE)
 
 
@@ -92,11 +94,19 @@ def fingerprint(path: str, tool: str, flags: Flags, checked: list[str]) -> str:
     return digest.hexdigest()
 
 
+def true_findings(output: str) -> str:
+    """Removes the false findings from clang-tidy's output, with the lines that explain them."""
+    return "".join(finding for finding in re.split(r"(?m)^(?=(?:\S+ )?error: )", output)
+                   if not FALSE_FINDING.search(finding))
+
+
 def run_tidy(headers: str, *arguments: str) -> tuple[bool, str]:
     command = [CLANG_TIDY, "--quiet", f"--config-file={ROOT / '.clang-tidy'}",
                f"--header-filter={headers}", "--extra-arg=-w", *arguments]
     result = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
-    return result.returncode == 0, result.stdout or result.stderr
+    findings = true_findings(result.stdout)
+    only_false = result.returncode == 1 and bool(result.stdout) and not findings
+    return result.returncode == 0 or only_false, findings or result.stderr
 
 
 def check(paths: list[str], flags: Flags, build: Path, headers: str) -> tuple[list[str], str]:

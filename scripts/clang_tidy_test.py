@@ -24,6 +24,11 @@ class Selection(unittest.TestCase):
         self.assertFalse(re.search(pattern, "/clone/walrus/old.h"))
         self.assertFalse(re.search(clang_tidy.header_filter(["a.cc"]), "/clone/walrus/old.h"))
 
+    def test_a_false_finding_hides_no_other(self):
+        false = "/snapshot_map.h:1:2: error: the parameter 'value' [unnecessary-value-param]\n ^\n"
+        for true in ("", "/snapshot_map.h:3:4: error: invalid case\n ^\n", "error: no input\n"):
+            self.assertEqual(clang_tidy.true_findings(false + true + false), true)
+
 
 class Cache(unittest.TestCase):
     def test_a_result_outlives_the_run_until_it_is_unused_for_long(self):

@@ -42,6 +42,7 @@ std::string RunTopics::name(std::uint32_t topic) const {
 
 std::vector<std::string> RunTopics::names() const {
     std::vector<std::string> all;
+    all.reserve(count_);
     for (std::uint32_t topic = 0; topic < count_; ++topic) all.push_back(name(topic));
     return all;
 }

@@ -92,6 +92,7 @@ private:
     template <class Reply, class Call>
     std::vector<Reply> on_all(const Call& call) {
         std::vector<std::future<Reply>> pending;
+        pending.reserve(members_.size());
         for (std::uint32_t index = 0; index < members_.size(); ++index) {
             pending.push_back(std::async(std::launch::async, call, index));
         }

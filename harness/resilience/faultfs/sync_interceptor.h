@@ -14,7 +14,7 @@
 #include "harness/driver/file_descriptor.h"
 #include "walrus/base/result.h"
 
-struct seccomp_notif;
+struct seccomp_notif;  // NOLINT(readability-identifier-naming): Linux names it.
 
 namespace walrus::harness {
 

@@ -20,6 +20,7 @@ constexpr std::size_t kTopicNameBytes = 40;
 
 std::vector<std::string> many_topics(std::size_t count = kManyTopics) {
     std::vector<std::string> names;
+    names.reserve(count);
     for (std::size_t i = 0; i < count; ++i)
         names.push_back(fmt::format("{:0{}}", i, kTopicNameBytes));
     return names;
@@ -231,6 +232,7 @@ TEST(LargeClassicGroup, MembersShareTheirTopicListAndSurviveARestart) {
         request.protocols = {{"range", classic_metadata(request.client_id)}};
         return request;
     };
+    joined.reserve(kManyMembers);
     for (std::size_t i = 0; i < kManyMembers; ++i)
         joined.push_back(fixture.join(request_of(i, "")));
     fixture.loop.advance_ms(1'000);

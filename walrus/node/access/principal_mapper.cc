@@ -172,7 +172,7 @@ std::optional<std::string> PrincipalMapper::map(const std::string& subject) cons
     for (const auto& rule : rules_) {
         if (rule == nullptr) return subject;
         if (!RE2::FullMatch(subject, rule->pattern)) continue;
-        const std::string principal = replace_all(*rule, subject);
+        std::string principal = replace_all(*rule, subject);
         if (rule->letter_case.empty()) return principal;
         return convert_case(principal, rule->letter_case == "U");
     }
