@@ -65,9 +65,11 @@ class Limits:
     # would then close its clients' connections, and the failovers would add syncs.
     flags = ("--broker-session-timeout-ms=30000",)
 
-    def syncs(self) -> int:
+    def syncs(self) -> float:
+        """Returns the mean number of syncs per broker."""
         found = re.compile(r"^walrus_fsync_duration_seconds_count (\d+)$", re.M)
-        return sum(int(found.search(server.get("/metrics"))[1]) for server in self.servers)
+        counts = [int(found.search(server.get("/metrics"))[1]) for server in self.servers]
+        return sum(counts) / len(counts)
 
     def test_a_fetch_of_many_partitions_takes_the_memory_of_its_answer(self) -> None:
         count = 400
