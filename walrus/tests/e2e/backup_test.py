@@ -20,7 +20,7 @@ from kafka import KafkaAdminClient, KafkaConsumer, OffsetAndMetadata
 from kafka import TopicPartition as Place
 
 from lib.kafka_wire import Wire, crc32c, text
-from lib.one_and_three import on_one_and_three, run_tests, start_cluster
+from lib.one_and_three import TOLERATE_PAUSES, on_one_and_three, run_tests, start_cluster
 from lib.walrusd_process import PATIENCE_S, Walrusd
 
 DELETE_RECORDS = 21
@@ -53,7 +53,7 @@ class Backup:
     @classmethod
     def setUpClass(cls) -> None:
         super().setUpClass()
-        cls.others = start_cluster(os.environ["WALRUSD"], cls.nodes)
+        cls.others = start_cluster(os.environ["WALRUSD"], cls.nodes, TOLERATE_PAUSES)
 
     @classmethod
     def tearDownClass(cls) -> None:

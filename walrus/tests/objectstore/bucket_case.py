@@ -14,7 +14,7 @@ from confluent_kafka import Producer  # type: ignore
 from buckets import KEYS, MinioBucket
 from lib.committed import read
 from lib.kafka_wire import Wire, text
-from lib.one_and_three import SMALL
+from lib.one_and_three import SMALL, TOLERATE_PAUSES
 from lib.ports import free_port
 from lib.server_case import ServerCase
 from lib.waiting import PATIENCE_S, until
@@ -24,7 +24,7 @@ TIERED = {"remote.storage.enable": "true", "segment.bytes": str(1 << 20),
           "local.retention.bytes": "1", "retention.ms": "-1"}
 RECORDS_PER_SEGMENT = 105
 LIST_OFFSETS = 2
-EARLIEST, EARLIEST_LOCAL = -2, -4
+LATEST, EARLIEST, EARLIEST_LOCAL = -1, -2, -4
 FIRST_TIMESTAMP_MS = 1_700_000_000_000
 
 
@@ -49,7 +49,7 @@ class BucketCase(ServerCase):
         entry = "--bootstrap" if number == first else f"--join=127.0.0.1:{self.peer_ports[first]}"
         self.nodes[number] = self.start(
             f"--node-id={number}", f"--raft-port={port}", entry, *SMALL, *self.bucket.flags,
-            "--retention-check-interval-ms=200", *flags, wait=True, **KEYS)
+            "--retention-check-interval-ms=200", TOLERATE_PAUSES, *flags, wait=True, **KEYS)
         return self.nodes[number]
 
     def destroy(self, *numbers: int) -> None:

@@ -10,17 +10,18 @@ from threading import Event
 
 from confluent_kafka import Producer, TopicPartition  # type: ignore
 
-from bucket_case import TIERED, BucketCase
+from bucket_case import EARLIEST_LOCAL, LATEST, TIERED, BucketCase
 from buckets import KEYS, exit_without_minio
 from lib.committed import committed_offset, consumer_of, read
 from lib.kafka_wire import FETCH, text
 from lib.one_and_three import SMALL
-from lib.waiting import PATIENCE_S, until
+from lib.waiting import PATIENCE_S, until, while_progressing
 from lib.walrusd_process import ANY_PORTS, run_walrusd
 
 ACCOUNTS = ("checking", "savings", "brokerage")
 OFFSET_FOR_LEADER_EPOCH = 23
 FENCED_LEADER_EPOCH = 74
+ENOUGH_TO_OFFLOAD = 1000  # So many offsets of an account fill more than four segments.
 RESTORE = "--restore-from-object-store"
 
 
@@ -56,7 +57,11 @@ class Restore(BucketCase):
         with ThreadPoolExecutor() as pool:
             clients = [pool.submit(transfer_until, bootstrap, stop, name) for name in "abc"]
             try:
-                self.await_offload(1, "savings", 0)
+                while_progressing(
+                    lambda: f"an offload: {self.status(1)}, with the clients {clients}",
+                    lambda: self.list_offset(1, "savings", EARLIEST_LOCAL) > 0,
+                    lambda: min(self.list_offset(1, "savings", LATEST), ENOUGH_TO_OFFLOAD),
+                    interval_s=0.1)
                 consumer = consumer_of(bootstrap, "auditors")
                 consumer.commit(offsets=[TopicPartition("savings", 0, 7)], asynchronous=False)
                 consumer.close()

@@ -29,9 +29,7 @@ CREATE_PARTITIONS = 37
 
 @on_one_and_three
 class ShareGroups:
-    # With TSan on a busy host, the large dead letter can outlast the default session timeout.
-    flags = ("--group-share-min-record-lock-duration-ms=100", "--retention-check-interval-ms=100",
-             "--broker-session-timeout-ms=10000")
+    flags = ("--group-share-min-record-lock-duration-ms=100", "--retention-check-interval-ms=100")
 
     def produce(self, topic, count, **settings):
         producer = Producer({"bootstrap.servers": self.bootstrap, "log_level": 0,

@@ -5,7 +5,7 @@ from collections.abc import Callable
 from confluent_kafka import Producer  # type: ignore[import]
 
 from lib.kafka_wire import Wire
-from lib.waiting import PATIENCE_S, until
+from lib.waiting import PATIENCE_S, while_progressing
 
 FULL_PARTITIONS = 200
 
@@ -20,18 +20,22 @@ def fill_with_segments(address: str, topic: str, is_full: Callable[[], bool]) ->
     assert created == (0, None), created
     producer = Producer({"bootstrap.servers": address, "batch.num.messages": 1, "linger.ms": 0,
                          "retry.backoff.ms": 10, "topic.metadata.refresh.fast.interval.ms": 10,
-                         "log_level": 0})
+                         "topic.metadata.refresh.interval.ms": 5000, "log_level": 0})
     acknowledged: list[bool] = []
 
     def write_a_round() -> bool:
+        if is_full():
+            return True
         if len(producer) == 0:
             for partition in range(FULL_PARTITIONS):
                 producer.produce(topic, b"record", partition=partition,
                                  on_delivery=lambda error, _: acknowledged.append(error is None))
         producer.flush(0.5)
-        return is_full()
+        return False
 
-    until("the brokers to be full", write_a_round, 4 * PATIENCE_S, 0)
+    while_progressing(lambda: f"the brokers to be full, with {sum(acknowledged)} records "
+                              f"acknowledged and {len(producer)} pending",
+                      write_a_round, lambda: sum(acknowledged), interval_s=0)
     producer.purge()
     producer.flush(PATIENCE_S)
     return sum(acknowledged)

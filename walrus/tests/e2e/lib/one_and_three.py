@@ -26,6 +26,9 @@ from lib.waiting import until
 from lib.walrusd_process import Walrusd
 
 SMALL = ("--ring-size-bytes=4194304", "--log-file-bytes=8388608")
+# A busy host can starve a broker for longer than the default session timeout.  The broker would
+# then lose its partitions and close its clients' connections.  A kill is still detected at once.
+TOLERATE_PAUSES = "--broker-session-timeout-ms=10000"
 
 
 def await_voters(controller: Walrusd, count: int) -> None:
@@ -64,7 +67,18 @@ class Served(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls) -> None:
-        cls.servers = start_cluster(os.environ["WALRUSD"], cls.nodes, *cls.flags)
+        cls.servers = start_cluster(os.environ["WALRUSD"], cls.nodes, TOLERATE_PAUSES, *cls.flags)
+
+    def run(self, result: unittest.TestResult | None = None) -> unittest.TestResult | None:
+        """Runs the test, and prints the brokers' last warnings if it is the first one to fail."""
+        had_passed = result is not None and result.wasSuccessful()
+        result = super().run(result)
+        if had_passed and result is not None and not result.wasSuccessful():
+            for number, server in enumerate(self.servers, start=1):
+                warnings = [line for line in server.log().splitlines() if "level=info" not in line]
+                print(f"The last warnings of broker {number}:", *warnings[-15:], sep="\n",
+                      file=sys.stderr)
+        return result
 
     @classmethod
     def tearDownClass(cls) -> None:

@@ -22,3 +22,15 @@ def until(what: str | Callable[[], str], condition: Callable[[], T | None],
             raise AssertionError(f"timed out after {timeout_s} s waiting for {description}")
         time.sleep(interval_s)
     return result
+
+
+def while_progressing(what: str | Callable[[], str], condition: Callable[[], object],
+                      progress: Callable[[], int], interval_s: float = 0.02) -> None:
+    """Polls `condition` for as long as `progress()` keeps rising.
+
+    Raises AssertionError after PATIENCE_S without progress.  Use it for long work, for which a
+    fixed deadline would assert a speed.
+    """
+    while not condition():
+        reached = progress()
+        until(what, lambda: condition() or progress() > reached, interval_s=interval_s)
