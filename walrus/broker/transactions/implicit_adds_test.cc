@@ -15,8 +15,9 @@ protected:
         EXPECT_TRUE(world_.run_until([&] { return coordinator().has_transaction_version_2(); }));
     }
 
-    // Sends one record to "t", without waiting for the outcome.
-    const Pending& send(const Transactor& who, std::int32_t sequence, const std::string& value) {
+    // Sends one record, without waiting for the outcome.
+    const Pending& send(const Transactor& who, std::int32_t sequence, const std::string& value,
+                        const std::string& topic = "t") {
         records::RecordBatchBuilder builder({who.producer, who.epoch, sequence, who.producer > 0});
         builder.add({.timestamp_ms = 1, .value = as_bytes(value)});
         const std::string batch = std::move(builder).finish();
@@ -24,8 +25,8 @@ protected:
             *static_cast<Pending*>(to) = result.outcome;
         };
         Pending& pending = outcomes_.emplace_back();
-        led("t").append_kept(as_bytes(batch), [](Bytes) { return nullptr; },
-                             {.adds_partition = true}, {store, &pending});
+        led(topic).append_kept(as_bytes(batch), [](Bytes) { return nullptr; },
+                               {.adds_partition = true}, {store, &pending});
         return pending;
     }
     Pending outcome_of(const Pending& pending) {
@@ -64,6 +65,26 @@ TEST_F(ImplicitAddsTest, AStuckTransactionFailsNoOtherProducer) {
     EXPECT_EQ(outcome_of(send({}, -1, "plain")), AppendOutcome::kAppended);
     EXPECT_EQ(outcome_of(first), AppendOutcome::kFailed);
     EXPECT_EQ(outcome_of(second), AppendOutcome::kFailed);
+}
+
+// The first batch needs the controller, although the second one could be appended.
+TEST_F(ImplicitAddsTest, BatchesOfTwoEpochsTimeOutWithoutAController) {
+    // With more replicas, the batches would fail for lack of an ack quorum.
+    ASSERT_TRUE(world_.create(1, {.name = "single", .replication_factor = 1}));
+    world_.run_for(200);
+    const Transactor replaced = init("p");
+    const Transactor current = init("p");
+    write(current, "single", "first");
+    const std::uint64_t begin_ms = world_.loop().now_ms();
+    world_.network().isolate(world_.leader("single"));
+    const Pending& stale = send(replaced, 0, "stale", "single");
+    const Pending& second = send(current, 1, "second", "single");
+    world_.run_for(500);
+    ASSERT_FALSE(stale || second);
+
+    EXPECT_EQ(outcome_of(stale), AppendOutcome::kFailed);
+    EXPECT_EQ(outcome_of(second), AppendOutcome::kFailed);
+    EXPECT_LT(world_.loop().now_ms() - begin_ms, 2 * world_.broker_options.patience_ms);
 }
 
 TEST_F(ImplicitAddsTest, AProducerWithoutATransactionalIdMustInitializeAgain) {
