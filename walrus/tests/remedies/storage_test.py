@@ -5,6 +5,7 @@ import os
 import shutil
 import subprocess
 from pathlib import Path
+from unittest import mock
 
 from lib.waiting import until
 from remedy_case import TROUBLESHOOTING, RemedyCase, main, printed_command, records
@@ -61,6 +62,8 @@ class FailingDisk(RemedyCase):
         self.expect_no_finding()
 
     def test_a_broker_restarts_after_a_failed_write(self):
+        # The broker exits while strace is attached, and LeakSanitizer cannot work then.
+        self.enterContext(mock.patch.dict(os.environ, LSAN_OPTIONS="detect_leaks=0"))
         broker = self.start_cluster()[3]
         topic = self.topic_with_record()
         with faulty_syncs(broker, replica_wal(broker), "error=EIO"):
