@@ -7,7 +7,7 @@
 #                 steps that have passed at this commit on this machine.
 #     --only      only the named steps
 #     --also      these steps after the others
-#     --no-setup  install nothing, except Kafka, MinIO and stores for the steps that test them
+#     --no-setup  install nothing, except the other systems that a step tests
 #     --list      print the steps instead of running them
 # The default steps are layers, tidy, lint, self-tests, format, gate and spec.  CI adds these:
 #     slow          the tests that gate leaves out: the harness on real systems, released data,
@@ -30,6 +30,7 @@
 #     spec-full     all models and known bugs of the specification
 #     differential  the same random requests to Kafka and to Walrus, on one broker and on three
 #     stores        the known crash defects of public stores (needs a current Go, npm and pip)
+#     known-losses  the published data losses of Kafka, NATS and Redis (needs a current Go)
 #     scenarios, partitions, mutants, gray, gray-kafka, gray-full   the other scenario suites
 # Examples:
 #   scripts/check.sh --only gate,slow,faults
@@ -47,10 +48,10 @@ previous_release=3a9baba
 rules=(layers tidy lint self-tests format)
 ci_steps=(slow faults rare-faults java object-store upgrade sanitized threads clang-tidy)
 # The scenarios come first, so that the other steps are built while they wait.
-sliced_steps=(gray gray-full gray-kafka scenarios partitions mutants stores differential spec-full
-    dev-programs dev-scripts tsan fuzz headers)
+sliced_steps=(gray gray-full gray-kafka scenarios partitions mutants known-losses stores
+    differential spec-full dev-programs dev-scripts tsan fuzz headers)
 declare -A part_counts=([scenarios]=3 [dev-programs]=4 [dev-scripts]=3 [tsan]=2 [gray-kafka]=3
-    [gray-full]=7)
+    [gray-full]=7 [known-losses]=2)
 declare -A suites=(
     [faults]=scenarios/suites/quick.toml
     [rare-faults]=scenarios/suites/rare-faults.toml
@@ -58,6 +59,7 @@ declare -A suites=(
     [scenarios]=scenarios/suites/full.toml
     [partitions]=scenarios/suites/partitions.toml
     [mutants]=scenarios/suites/mutants.toml
+    [known-losses]=scenarios/suites/known-losses.toml
     [gray]=scenarios/suites/gray-failures.toml
     [gray-kafka]=scenarios/suites/gray-failures-kafka.toml
     [gray-full]=scenarios/suites/gray-failures-full.toml
@@ -231,6 +233,10 @@ slow() {
     wait "$simulation" && return "$code"
 }
 
+check_specification() {
+    build gate walrus-segment-trace walrus-segment-trace-mutants && scripts/spec.sh "$@"
+}
+
 differential() {
     local brokers
     install_kafka && build gate walrusd || return
@@ -307,8 +313,8 @@ run_step() {
         self-tests) python3 -B -m unittest discover -s scripts -p '*_test.py' ;;
         format) check_format ;;
         gate) build gate && run_tests gate gate -E "$slow_tests|$minio_tests" ;;
-        spec) scripts/spec.sh ;;
-        spec-full) scripts/spec.sh --full ;;
+        spec) check_specification ;;
+        spec-full) check_specification --full ;;
         slow) slow ;;
         faults | rare-faults)
             run_suite "$1" --jobs 4 "${busy_host[@]}" --set system.0.settings.broker.loops=3
@@ -338,6 +344,9 @@ run_step() {
             install_kafka && install --with-minio && run_suite "$1" --jobs 3 "${busy_host[@]}"
             ;;
         partitions | mutants) run_suite "$1" --jobs 3 "${busy_host[@]}" ;;
+        known-losses)
+            install_kafka && install --with-nats && run_suite "$1" --jobs 2 "${busy_host[@]}"
+            ;;
         gray) run_suite "$1" --jobs 4 --timed ;;
         gray-full) install_kafka && run_suite "$1" --jobs 3 --timed ;;
         gray-kafka) install_kafka && run_suite "$1" --timed --limits-may-be-missed ;;

@@ -20,6 +20,12 @@ def kinds_in(path):
         *(kinds_in(path.parent / name) for name in scenario.get("scenarios", [])))
 
 
+def files_in(path):
+    scenario = tomllib.loads(path.read_text())
+    lists = [table.get("scenarios", []) for table in (scenario, *scenario.get("variant", []))]
+    return {(path.parent / name).resolve() for name in sum(lists, [])}
+
+
 class InClone(unittest.TestCase):
     """A repository with the real scripts, in which each rule is a script of the test."""
 
@@ -82,6 +88,16 @@ class Coverage(InClone):
         suites = {str(path.relative_to(ROOT)) for path in (ROOT / "scenarios/suites").iterdir()}
         self.assertEqual(suites - set(full.values()), set())
         self.assertLess(set(self.steps("bash", ".ci/run")), set(full))
+
+    def test_full_runs_every_fault_scenario(self):
+        listed = set().union(*(files_in(ROOT / suite) for suite in self.full().values() if suite))
+        shipped = {path for folder in ("gray", "known", "mutants", "recovery", "resilience")
+                   for path in (ROOT / "scenarios" / folder).glob("*.toml")}
+        self.assertEqual({path.name for path in shipped - listed}, {
+            "ageing.toml",  # ageing-short.toml is the same scenario.
+            "crash-points.toml",  # It is an input of `explore`.
+            "7-start-up-race.toml",  # A run can miss the race.
+        })
 
     def test_consecutive_commit_ids_give_ci_every_step_of_full(self):
         full, seen = set(self.full()), set()
@@ -155,6 +171,12 @@ class Results(InClone):
 
     def test_only_a_busy_host_excuses_a_timed_scenario(self):
         rows = r"\nscenario exit code\na 0\nb 11\n"
-        self.assertIn("No verdict: ", self.suite("b: inconclusive" + rows, 11, "--timed", code=0))
-        self.suite("b: inconclusive" + rows, 11, code=1)
-        self.suite("b: invalid" + rows, 11, "--timed", code=1)
+        output = self.suite("b / x: inconclusive" + rows, 11, "--timed", code=0)
+        self.assertIn("No verdict: ", output)
+        self.suite("b / x: inconclusive" + rows, 11, code=1)
+        self.suite("b / x: invalid" + rows, 11, "--timed", code=1)
+
+    def test_a_peer_may_miss_limits_on_a_busy_host_but_its_run_must_be_valid(self):
+        rows, options = r"\nscenario exit code\na 21\nb 11\n", ("--timed", "--limits-may-be-missed")
+        self.assertIn("2 passed", self.suite("b / x: inconclusive" + rows, 21, *options, code=0))
+        self.suite(r"a / x: inconclusive\nb / x: invalid" + rows, 21, *options, code=1)

@@ -21,6 +21,12 @@ def exit_codes(output: str) -> dict[str, str]:
     return dict(re.findall(r"(?m)^ *(\S+) +(\d+|skipped)$", parts[-1])) if parts[1:] else {}
 
 
+def is_inconclusive(name: str, output: str) -> bool:
+    """Tells a limit that was missed on a busy host from an invalid run, which has the same code."""
+    outcomes = re.findall(rf"(?m)^{re.escape(name)} / .*: (inconclusive|invalid)$", output)
+    return set(outcomes) == {"inconclusive"}
+
+
 def run(command: list[str]) -> tuple[dict[str, str], str]:
     """Returns the exit codes and the output.  The empty name stands for the whole command."""
     lines = []
@@ -68,7 +74,7 @@ def parse_arguments() -> argparse.Namespace:
     add("--background", type=int, action="append", default=[], metavar="PID",
         help="pause this process and its descendants while a scenario is repeated")
     add("--limits-may-be-missed", action="store_true",
-        help="accept liveness violations, for a system that does not promise the limits")
+        help="accept missed limits on any host, for a system that does not promise them")
     return parser.parse_args()
 
 
@@ -78,19 +84,20 @@ def main() -> int:
     for ending in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(ending, lambda number, _: sys.exit(128 + number))
     command = [options.harness, "run", options.suite, *(f"--set={item}" for item in options.set)]
-    codes, _ = run([*command, "--quiet", f"--out={options.out}", f"--jobs={options.jobs}",
-                    *([f"--shard={options.shard}"] if options.shard else [])])
+    codes, first = run([*command, "--quiet", f"--out={options.out}", f"--jobs={options.jobs}",
+                        *([f"--shard={options.shard}"] if options.shard else [])])
     accepted = {PASSED, LIVENESS_VIOLATION} if options.limits_may_be_missed else {PASSED}
     passed, skipped, failures = 0, [], []
     for number, (name, code) in enumerate(codes.items()):
         alone = [*command, f"--scenario={name}"] if name else command
+        if code == NO_VERDICT and options.limits_may_be_missed and is_inconclusive(name, first):
+            code = LIVENESS_VIOLATION
         if code == NO_VERDICT and options.timed and name:
             with paused(options.background):
                 again, output = run([*alone, "--quiet", f"--out={options.out}/again-{number}"])
             code = again.get("") or again[name]
-            # An invalid run has the same exit code, and is a failure on any host.
-            if code == NO_VERDICT and ": inconclusive" in output and ": invalid" not in output:
-                code = SKIPPED
+            if code == NO_VERDICT and is_inconclusive(name, output):
+                code = LIVENESS_VIOLATION if options.limits_may_be_missed else SKIPPED
         if code in accepted:
             passed += 1
         elif code == SKIPPED:
