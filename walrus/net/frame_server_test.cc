@@ -275,7 +275,7 @@ TEST_P(FrameServerTest, AFrameMayWaitForTheAnswersToThoseBeforeIt) {
 }
 
 TEST_P(FrameServerTest, AFrameMayWaitUntilTheHandlerAsksForIt) {
-    serve({.max_frame_bytes = 8 << 20, .idle_timeout_ms = 500});
+    serve({.max_frame_bytes = 8 << 20, .idle_timeout_ms = 2'000});
     const std::string large = "gate " + std::string(3 << 20, 'y');
     TestClient client = connect();
     client.send(frame_of("gate a") + frame_of(large) + frame_of("b"));

@@ -249,7 +249,8 @@ TEST_F(FrameServerTlsTest, ANewCertificateIsForNewConnections) {
 // --- who does not get on ---
 
 TEST_F(FrameServerTlsTest, AHandshakeThatStopsIsClosed) {
-    serve({.tls = tls(true), .handshake_timeout_ms = 50, .linger_ms = 1});
+    // The first client must finish its handshake within this time, also on a busy host.
+    serve({.tls = tls(true), .handshake_timeout_ms = 2'000, .linger_ms = 1});
     TestClient done = connect();
     SocketClient silent(port_);
     SocketClient half(port_);

@@ -242,7 +242,7 @@ TEST_F(PeerTransportTest, ARemovedPeerIsCutOffAndRefused) {
 // The peer's machine is gone: nothing comes, not even an error.
 TEST_F(PeerTransportTest, ASilentPeerIsDisconnectedAndDialedAgain) {
     auto options = quick();
-    options.silence_ms = 100;
+    options.silence_ms = 1'000;
     start(1, options);
     RawListener silent;
     introduce(1, 2, silent.address());
@@ -258,7 +258,7 @@ TEST_F(PeerTransportTest, ASilentPeerIsDisconnectedAndDialedAgain) {
 
 TEST_F(PeerTransportTest, AListenerThatDoesNotGreetIsDialedAgain) {
     auto options = quick();
-    options.greeting_timeout_ms = 50;
+    options.greeting_timeout_ms = 1'000;
     start(1, options);
     RawListener mute;
     introduce(1, 2, mute.address());

@@ -283,6 +283,10 @@ class OneFailedDisk(unittest.TestCase):
         write(server, ["new", "newer"])
         self.assertEqual(server.end(), 0)
         subprocess.run(["umount", self.disk], check=True)
+        # Another process's mount namespace can keep the failed file system alive.  Mounting the
+        # same image would then return that file system.
+        failed, self.image = self.image, root / "repaired"
+        subprocess.run(["cp", "--sparse=always", failed, self.image], check=True)
         self.mount()
         restart(server, *flags)
         expect_records(server, ["new", "newer", *TOPICS])
