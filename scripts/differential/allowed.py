@@ -229,6 +229,9 @@ ALLOWED = [
     Allowed("Writes outside a transaction", PRODUCED + "ErrorCode",
             lambda d: d.kafka == "OUT_OF_ORDER_SEQUENCE_NUMBER"
             and after(d, "now: follows a rejected batch")),
+    Allowed("Sequence gaps", PRODUCED + "ErrorCode",
+            lambda d: is_pair(d, "OUT_OF_ORDER_SEQUENCE_NUMBER", "NONE")
+            and after(d, "now: gap after only markers")),
     Allowed("Last stable offset", FETCHED + "LastStableOffset",
             lambda d: d.kafka < d.walrus == d.structs[0]["LogStartOffset"]),
     Allowed("Last stable offset", LISTED + "Offset",

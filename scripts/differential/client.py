@@ -56,6 +56,8 @@ class Producer:
     epoch: int = -1
     sequences: dict[Partition, int] = field(default_factory=dict)
     rejected_in: set[Partition] = field(default_factory=set)  # Until a new batch is accepted.
+    added: set[Partition] = field(default_factory=set)  # Named in AddPartitionsToTxn.
+    marked: set[Partition] = field(default_factory=set)  # Added before a transaction ended.
     sent: list[tuple[Partition, bytes]] = field(default_factory=list)
 
 

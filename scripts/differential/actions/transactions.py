@@ -45,6 +45,7 @@ def adopt(c: Client, producer: Producer, response: Message) -> None:
         c.symbols.producers.setdefault(producer.id, f"producer {len(c.symbols.producers)}")
     if producer.transactional_id:
         until("transaction markers", lambda: not state_of(c, producer).startswith("Prepare"))
+        producer.marked |= producer.added
         # These requests also wait for the leaders.  See "High watermark" in differences.md.
         response["LogEnds"] = sum(map(c.list_offset, c.partitions))
         if time.monotonic() - c.step_start_s >= MARKER_TIMEOUT_S:
@@ -77,6 +78,7 @@ def init_producer(c: Client) -> None:
 def add_partition(c: Client, producer: Producer, partition: Partition, may_be_wrong: bool) -> None:
     request = dict(identity(c, producer, may_be_wrong),
                    Topics=c.topic(partition[0], Partitions=[partition[1]]))
+    producer.added.add(partition)
     c.call("AddPartitionsToTxn", coordinator(producer), c.version("AddPartitionsToTxn", 0, 3),
            **{"V3AndBelow" + name: value for name, value in request.items()})
 
@@ -121,6 +123,8 @@ def write(c: Client, producer: Producer, may_be_wrong: bool = True) -> None:
                                     (max(epoch - 1, 0), sequence))
     if sequence > producer.sequences.get(partition, 0):
         c.facts.add("now: gap")
+        if partition in producer.marked and partition not in dict(producer.sent):
+            c.facts.add("now: gap after only markers")
     batch = records.build(batch_records, records.TRANSACTIONAL if producer.transactional_id else 0,
                           producer.id, epoch, sequence)
     if send(c, producer, partition, batch) and "now: duplicate" not in c.facts:
