@@ -214,9 +214,11 @@ class Resources(RemedyCase):
         topic, batch = self.create_topic(), records(bytes(200_000))
         for _ in range(10):
             self.produce(topic, batch)
+        # With one fetch for each client, the wait for memory would end within a second.
+        fetches = fetch_all(topic, 1) * 4
         broker = cluster.leader(topic)
         with Crowd(broker.kafka, 60, segment_bytes=1400) as slow:
-            slow.send(fetch_all(topic, 1))
+            slow.send(fetches)
             self.expect_finding("clients are waiting for memory", broker)
             self.expect_alert("WalrusClientsWaitForMemory")
         self.expect_no_finding("^memory", broker)
@@ -224,7 +226,7 @@ class Resources(RemedyCase):
         self.expect_writable(topic)
         broker = cluster.leader(topic)
         with Crowd(broker.kafka, 60, segment_bytes=1400) as slow:
-            slow.send(fetch_all(topic, 1))
+            slow.send(fetches)
             until("all responses",
                   lambda: broker.metric("walrus_fetch_bytes_total") >= 60 * 200_000)
             self.expect_no_alert("WalrusClientsWaitForMemory",
