@@ -113,13 +113,18 @@ class Clients:
             except (OSError, AssertionError, TypeError):
                 return None
 
+        def alter(client):
+            # The previous release alters only the partitions that the asked broker already knows.
+            if self.servers[number // 3 % 3].program == PREVIOUS:
+                until("all partitions", lambda: client.leader(topic, 2), timeout_s=5)
+            return alter_configs(client, topic, {"retention.ms": retention})
+
         number = 0
         while not self.stopping.wait(0.2):
             number += 1
             topic, retention = f"managed-{number}", str(10**9 + number)
             if (ask(number, lambda client: client.create_topic(topic, 3)[0]) == 0 and
-                    ask(number // 3, lambda client: alter_configs(
-                        client, topic, {"retention.ms": retention})) == 0):
+                    ask(number // 3, alter) == 0):
                 self.retentions[topic] = retention
 
     def counts(self):
@@ -234,8 +239,9 @@ class RollingUpgrade(unittest.TestCase):
             version(server)["state"] == "current" for server in self.servers))
         self.clients.make_progress()
         self.assert_nothing_was_lost()
-        torn = {each["topic"] for each in json.loads(first.get("/v1/topic-warnings"))["warnings"]}
-        self.assertEqual(torn & set(self.clients.retentions), set())
+        warnings = json.loads(first.get("/v1/topic-warnings"))["warnings"]
+        torn = [each for each in warnings if each["topic"] in self.clients.retentions]
+        self.assertEqual(torn, [])
 
         peer = json.loads(first.get("/v1/nodes"))["nodes"][0]["peer_address"]
         with self.assertRaisesRegex(AssertionError, "requires version"):
