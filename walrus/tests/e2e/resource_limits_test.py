@@ -42,8 +42,10 @@ class SegmentReplicas:
         limit = 5000
         self.until("cluster version 3", lambda: all(
             metric(server, "walrus_segment_replicas_limit") == limit for server in self.servers))
+        # After thousands of quick leader changes, librdkafka 2.0 can stay with a former leader.
         fill_with_segments(fullest.kafka, full, lambda: all(
-            metric(server, "walrus_segment_replicas") >= limit for server in self.servers))
+            metric(server, "walrus_segment_replicas") >= limit for server in self.servers),
+            {"walrus.leader.rotation": "off"})
         self.until("a rejection", lambda: self.append(full) == KAFKA_STORAGE_ERROR)
         fullest.wait_for_log("level=error", "segment replicas", "delete topics")
         with Wire(fullest.kafka) as client:

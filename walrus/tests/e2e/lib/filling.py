@@ -10,17 +10,19 @@ from lib.waiting import PATIENCE_S, while_progressing
 FULL_PARTITIONS = 200
 
 
-def fill_with_segments(address: str, topic: str, is_full: Callable[[], bool]) -> int:
+def fill_with_segments(address: str, topic: str, is_full: Callable[[], bool],
+                       configs: dict[str, str] | None = None) -> int:
     """Creates `topic` and writes one record per segment until `is_full()` returns true.
 
     Returns the number of acknowledged records.
     """
     with Wire(address) as client:
-        created = client.create_topic(topic, FULL_PARTITIONS, {"walrus.segment.records": "1"})
+        created = client.create_topic(topic, FULL_PARTITIONS,
+                                      {"walrus.segment.records": "1", **(configs or {})})
     assert created == (0, None), created
     producer = Producer({"bootstrap.servers": address, "batch.num.messages": 1, "linger.ms": 0,
                          "retry.backoff.ms": 10, "topic.metadata.refresh.fast.interval.ms": 10,
-                         "topic.metadata.refresh.interval.ms": 5000, "log_level": 0})
+                         "log_level": 0})
     acknowledged: list[bool] = []
 
     def write_a_round() -> bool:
