@@ -215,7 +215,7 @@ build_part() {
     configure "$2" && read -ra targets < <(select_part targets "$1") && build "$2" "${targets[@]}"
 }
 
-# test_part STEP PRESET
+# test_part STEP PRESET: the preset must have no filter, or CTest would count only its matches.
 test_part() {
     local numbers
     numbers=$(select_part tests "$1") && run_tests "$1" "$2" -I "0,0,0,$numbers"
@@ -334,7 +334,7 @@ run_step() {
         dev | fuzz) run_tests "$1" "$1" ;;
         dev-programs) test_part "$1" dev ;;
         dev-scripts) install_kafka && install --with-minio && test_part "$1" dev ;;
-        tsan) test_part "$1" tsan ;;
+        tsan) test_part "$1" tsan-unfiltered ;;
         differential) differential ;;
         stores)
             build gate walrus-harness && scenarios/known/stores/check_stores.py --states 450 \

@@ -1,5 +1,6 @@
 """Tests what check.sh and .ci/run cover, and how they record and report results."""
 
+import json
 import os
 import re
 import shutil
@@ -105,6 +106,12 @@ class Coverage(InClone):
             self.script("git", f"echo {number:012x}")
             seen |= set(self.steps("env", f"PATH={self.clone}:/usr/bin:/bin", "bash", ".ci/run"))
         self.assertEqual(seen, full)
+
+    def test_no_filter_shifts_the_test_numbers_of_a_part(self):
+        used = re.findall(r'test_part "\$1" (\S+)', (ROOT / "scripts/check.sh").read_text())
+        presets = json.loads((ROOT / "CMakePresets.json").read_text())["testPresets"]
+        self.assertTrue(used)
+        self.assertLessEqual(set(used), {each["name"] for each in presets if "filter" not in each})
 
     def test_the_parts_hold_each_program_once(self):
         for count in range(12):
