@@ -7,6 +7,6 @@ walrus_room(harness_network
   DEPS         walrus::base walrus::harness_driver walrus::harness_scenario
   PRIVATE_DEPS fmt::fmt nlohmann_json::nlohmann_json walrus::asio walrus::harness_metrics
   LABEL        system
-  TESTS        links_test.cc network_test.cc
-  TEST_DEPS    walrus::harness_driver walrus::harness_metrics walrus::testing
+  TESTS        links_test.cc network_test.cc socket_owner_test.cc
+  TEST_DEPS    walrus::asio walrus::harness_driver walrus::harness_metrics walrus::testing
 )
