@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 """Backups with walrus-cli: taken while clients go on, and restored into another cluster."""
 
-import base64
 import fcntl
 import json
 import os
@@ -28,22 +27,24 @@ FAILURE, NOT_FOUND = 1, 3
 START = 1_600_000_000_000
 
 
-def cli(servers: list[Walrusd], *arguments: str,
-        stdin: str = "") -> subprocess.CompletedProcess:
+def cli(servers: list[Walrusd], *arguments: str) -> subprocess.CompletedProcess:
     doors = {"--kafka": ",".join(server.kafka for server in servers), "--addr": servers[0].client,
              "--admin": servers[0].admin}
     flags = [word for door in doors.items() for word in door]
-    return subprocess.run([os.environ["WALRUS_CLI"], *flags, *arguments], input=stdin,
+    return subprocess.run([os.environ["WALRUS_CLI"], *flags, *arguments], input="",
                           capture_output=True, text=True, timeout=2 * PATIENCE_S)
 
 
 def records(servers: list[Walrusd], topic: str, partitions: int) -> list[list[dict]]:
-    """Everything that a consumer gets of each partition."""
-    read = cli(servers, "-o", "jsonl", "consume", topic, "--from", "beginning", "-e")
+    """Returns everything that a consumer gets from each partition."""
+    read = subprocess.run(["kcat", "-b", ",".join(server.kafka for server in servers), "-t", topic,
+                           "-CJe", "-X", "check.crcs=true", "-X", "fetch.wait.max.ms=10"],
+                          capture_output=True, timeout=2 * PATIENCE_S)
     assert read.returncode == 0, read.stderr
     found: list[list[dict]] = [[] for _ in range(partitions)]
     for line in read.stdout.splitlines():
-        record = json.loads(line)
+        record = json.loads(line.decode("latin-1"))
+        del record["broker"]
         found[record["partition"]].append(record)
     return found
 
@@ -78,19 +79,19 @@ class Backup:
 
     def write(self, topic: str, count: int, partitions: int = 1, codec: str = "none") -> None:
         """Records with keys, without, with headers, with nothing at all, in batches of many."""
-        lines = []
+        producer = Producer({"bootstrap.servers": self.bootstrap, "enable.idempotence": True,
+                             "batch.num.messages": 500, "linger.ms": 20, "compression.type": codec,
+                             "log_level": 0})
+        producer.list_topics(topic, PATIENCE_S)
+        errors = []
         for number in range(count):
-            value = base64.b64encode(b"\xff value" * (number % 50)).decode()
-            record = {"partition": number % partitions, "timestamp_ms": START + number * 1000,
-                      "key": None if number % 3 == 0 else f"key {number}"}
-            record |= {"value": None} if number % 7 == 0 else {"value_base64": value}
-            if number % 5 == 0:
-                record["headers"] = [{"key": "h", "value": "1"}, {"key": "empty", "value": None}]
-            lines.append(json.dumps(record))
-        done = cli(self.servers, "-X", "batch.num.messages=500", "produce", topic, "-i", "jsonl",
-                   "--keep-partition", "--idempotent", "--linger-ms", "20", "-z", codec,
-                   stdin="\n".join(lines))
-        self.assertEqual(done.returncode, 0, done.stderr)
+            producer.produce(topic, partition=number % partitions, timestamp=START + number * 1000,
+                             key=None if number % 3 == 0 else f"key {number}",
+                             value=None if number % 7 == 0 else b"\xff value" * (number % 50),
+                             headers=[("h", "1"), ("empty", None)] if number % 5 == 0 else None,
+                             on_delivery=lambda error, _: errors.append(error))
+        self.assertEqual(producer.flush(PATIENCE_S), 0)
+        self.assertFalse(next(filter(None, errors), None))
 
     def delete_before(self, topic: str, offset: int) -> None:
         """As soon as the leader's own disk has what was acknowledged."""
