@@ -212,7 +212,7 @@ void PartitionAppender::submit(const cluster::Topic& found, Append&& append) {
         has_space = core_.member->check_replica_capacity(found);
     if (!has_space)
         return answer(append, {.outcome = AppendOutcome::kFailed, .status = has_space.error()});
-    if (defect_on(Defect::kReuseOffsets) && core_.counters.appends % 500 == 499)
+    if (defect_on(Defect::kReuseOffsets))
         return answer(
             append,
             {.outcome = AppendOutcome::kAppended,

@@ -22,11 +22,19 @@ bool skips_sync() {
     return write > kSyncedFirst && write % kSyncEvery != 0;
 }
 
+// Returns true for every 500th batch.
+bool reuses_offset() {
+    static std::atomic<std::uint64_t> batches{0};
+    return ++batches % 500 == 0;
+}
+
 }  // namespace
 
 inline namespace with_defects {
 bool defect_on(Defect defect) {
-    return active_defect == defect && (!syncs_late || skips_sync());
+    if (active_defect != defect) return false;
+    if (defect == Defect::kReuseOffsets) return reuses_offset();
+    return !syncs_late || skips_sync();
 }
 }  // namespace with_defects
 
