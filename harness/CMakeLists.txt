@@ -5,7 +5,8 @@ function(walrus_harness_script_test name script)
   find_program(WALRUS_PYTHON python3 REQUIRED)
   add_test(NAME ${name} COMMAND ${WALRUS_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${script}
                                 $<TARGET_FILE:walrus-harness> ${ARGN})
-  set_tests_properties(${name} PROPERTIES LABELS system TIMEOUT 900 SKIP_RETURN_CODE 77)
+  set_tests_properties(${name} PROPERTIES LABELS system TIMEOUT ${walrus_script_timeout_s}
+                       SKIP_RETURN_CODE 77)
 endfunction()
 
 add_subdirectory(driver)

@@ -39,7 +39,7 @@ settings = { file = "mine.toml", nodes = 3, compression = "lz4" }
 """
 BENCHMARK = """name = "s"
 repetitions = 1
-workload = { partitions = 4, groups = 1, rate_per_s = 200, duration = "1s" }
+workload = { partitions = 4, groups = 1, rate_per_s = 200, duration = "3s" }
 system = [{ name = "mine", driver = "command", settings = { file = "mine.toml", warm_up = "0s" } }]
 row = [{ name = "a", durability = "disk", ending = "keep", systems = ["mine"] },
        { name = "b", durability = "process", ending = "keep", systems = ["mine"] },

@@ -46,7 +46,7 @@ KILL_ROWS = [
     Row("dies-in-recovery", SAFETY, "n1 exited during recovery.*cannot replay", overrides=NO_READS),
     Row("dies-in-recovery", PASSED, "not read back", (1,), (*NO_READS, "check.may_refuse=true")),
     Row("hangs-in-recovery", LIVENESS, "n1 did not finish its recovery", nodes=(1,),
-        overrides=(*NO_READS, "check.recovery_timeout=1s"), is_timeout=True),
+        overrides=(*NO_READS, "check.recovery_timeout=4s"), is_timeout=True),
     Row("unreadable", LIVENESS, "could not be read to its end", (1,), NO_READS, is_timeout=True),
     Row("read-only", LIVENESS, "topic 0 acknowledged no append", overrides=SHORT_RECOVERY),
     Row("one-topic-read-only", LIVENESS, "topic 1 acknowledged no append", (1,),

@@ -18,6 +18,12 @@
 
 include(GoogleTest)
 
+# CTest ends a test script that hangs after this many seconds.
+set(walrus_script_timeout_s 900)
+if(WALRUS_SANITIZE)
+  set(walrus_script_timeout_s 1800)
+endif()
+
 add_library(walrus_warnings INTERFACE)
 target_compile_options(walrus_warnings INTERFACE -Wall -Wextra -Wpedantic -Wshadow -Wconversion
                                                  $<$<BOOL:${WALRUS_WERROR}>:-Werror>)
@@ -250,7 +256,7 @@ function(walrus_test program)
   if(WALRUS_SANITIZE)
     set(timeout 1200)  # A search of all states takes five times as long.
   endif()
-  gtest_discover_tests(${program} DISCOVERY_MODE PRE_TEST
+  gtest_discover_tests(${program} DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT ${timeout}
                        PROPERTIES LABELS ${TEST_LABEL} TIMEOUT ${timeout})
 endfunction()
 

@@ -22,7 +22,7 @@ SCRIPTS = {
     "large_group": ("--members 3 --topics 2 --partitions 3 --brokers 1",
                     {"join-group.count": 3, "create-topics.partitions": 6},
                     "pattern: CPU time of a join"),
-    "event_loops": ("--loops 1 2 --workloads plain --seconds 0.2 --rounds 1 --clients 2",
+    "event_loops": ("--loops 1 2 --workloads plain --seconds 1 --rounds 1 --clients 2",
                     {"produce.connections": 2}, "plain, --loops 2: CPU of the main loop"),
     "cpu_loads": ("commits --scale 0.02 --rounds 1 --client harness", {"commit.count": 180},
                   "commits, --loops 1: all threads"),

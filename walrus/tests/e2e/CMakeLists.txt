@@ -97,15 +97,11 @@ set(threaded_programs client_tls_test cluster_test data_directories_test event_l
 # crashes.
 set(WALRUS_E2E_CLI "$<TARGET_FILE:walrus-cli>" CACHE STRING "The walrus-cli of the e2e tests")
 set(environment WALRUSD=$<TARGET_FILE:walrusd> WALRUS_CLI=${WALRUS_E2E_CLI})
-set(timeout 600)
-if(WALRUS_SANITIZE)
-  set(timeout 1200)
-endif()
 foreach(path IN LISTS programs)
   get_filename_component(name ${path} NAME)
   add_test(NAME e2e.${name}
            COMMAND ${WALRUS_SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${path}.py)
-  set_tests_properties(e2e.${name} PROPERTIES LABELS "system;e2e" TIMEOUT ${timeout}
+  set_tests_properties(e2e.${name} PROPERTIES LABELS "system;e2e" TIMEOUT ${walrus_script_timeout_s}
                        SKIP_RETURN_CODE 77 ENVIRONMENT "${environment}")
   if(name IN_LIST threaded_programs)
     set_property(TEST e2e.${name} APPEND PROPERTY LABELS threads)
@@ -139,5 +135,5 @@ endforeach()
 add_test(NAME docs.reference
          COMMAND ${WALRUS_SYSTEM_PYTHON} -B ${PROJECT_SOURCE_DIR}/scripts/docs/generate.py --check)
 set_tests_properties(docs.Basics docs.Operations docs.Security docs.reference
-                     PROPERTIES LABELS system TIMEOUT 600 SKIP_RETURN_CODE 77
+                     PROPERTIES LABELS system TIMEOUT ${walrus_script_timeout_s} SKIP_RETURN_CODE 77
                      ENVIRONMENT "${environment}")

@@ -8,6 +8,6 @@ foreach(name IN ITEMS availability_test clients_test inventory_test limits_test 
                       object_store_test security_test share_groups_test startup_test storage_test)
   add_test(NAME remedies.${name}
            COMMAND ${WALRUS_SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py)
-  set_tests_properties(remedies.${name} PROPERTIES LABELS system TIMEOUT 600 SKIP_RETURN_CODE 77
-                       ENVIRONMENT "${environment}")
+  set_tests_properties(remedies.${name} PROPERTIES LABELS system TIMEOUT ${walrus_script_timeout_s}
+                       SKIP_RETURN_CODE 77 ENVIRONMENT "${environment}")
 endforeach()
