@@ -217,7 +217,11 @@ build_part() {
 
 # test_part STEP PRESET: the preset must have no filter, or CTest would count only its matches.
 test_part() {
-    local numbers
+    local numbers other
+    # The numbers shift while other programs of the same directory are built.
+    for other in "${steps[@]:1}"; do
+        [[ $other != "${2%-*}"* ]] || building await_prepared "$other"
+    done
     numbers=$(select_part tests "$1") && run_tests "$1" "$2" -I "0,0,0,$numbers"
 }
 

@@ -113,6 +113,17 @@ class Coverage(InClone):
         self.assertTrue(used)
         self.assertLessEqual(set(used), {each["name"] for each in presets if "filter" not in each})
 
+    def test_no_build_shifts_the_test_numbers_of_a_part(self):
+        # The build of the second part ends when tests are selected, or after two seconds.
+        self.script("scripts/checks/ctest_parts.py", """case "$1 $2" in
+            "targets 2/2") timeout 2 sh -c 'until test -e selected; do :; done'; touch built ;;
+            tests*) test -e built || { touch selected; exit 1; } ;;
+            esac; echo 1""")
+        self.script("cmake", "true")
+        self.script("ctest", "true")
+        self.command("env", f"PATH={self.clone}:/usr/bin:/bin", "scripts/check.sh", "--no-setup",
+                     "--only", "tsan")
+
     def test_the_parts_hold_each_program_once(self):
         for count in range(12):
             items = list(range(count))
@@ -126,6 +137,7 @@ class Results(InClone):
         output = self.check("layers,tidy", code=1)
         self.assertIn("the line is too long", output)
         self.assertRegex(output, r"WALRUS_SEED=\d+ scripts/check.sh --only tidy")
+        self.assertRegex(output, r"(?s)total: .*tidy: .*the line is too long")
         self.assertEqual(everything - set(self.full()), {"layers"})
         self.commit()
         self.assertEqual(set(self.full()), everything)
@@ -175,6 +187,12 @@ class Results(InClone):
                                   "--timed", f"--background={build.pid}")
             self.assertRegex(output, r"(?s)a 11.*a 0")
             self.command("sh", "-c", is_paused, code=1)
+
+    def test_a_scenario_without_a_verdict_is_repeated_but_a_violation_is_not(self):
+        for first, result in ((11, 0), (20, 1), (21, 1)):
+            self.script("harness", f'case "$*" in *--scenario=*) c=0 ;; *) c={first} ;; esac\n'
+                                   "echo scenario exit code; echo a $c; exit $c")
+            self.command("scripts/checks/suite.py", "./harness", "s.toml", "--out=out", code=result)
 
     def test_only_a_busy_host_excuses_a_timed_scenario(self):
         rows = r"\nscenario exit code\na 0\nb 11\n"

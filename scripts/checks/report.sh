@@ -10,6 +10,7 @@ add_row step result "build s" "test s" "CPU s" passed failed skipped
 passed=0
 failed=0
 total_cpu_s=0
+remarks=()
 
 # Prints how far a step is, from the last counter of Ninja or CTest in its log.
 progress_of() {
@@ -37,6 +38,14 @@ show_progress() {
 # Prints the CPU seconds of the ended children of the process $1.
 cpu_seconds() { awk -v hz="$(getconf CLK_TCK)" '{ print int(($16 + $17) / hz) }' "/proc/$1/stat"; }
 
+# Prints the lines of a log that name its failures, or else its last lines.
+failures_in() {
+    local scenario='^[^ ]+ / [^ ]+: |^  ! | ended with exit code '
+    local test='^(ERROR|FAIL): |^To repeat this test: '
+    { grep -E "$scenario|$test" "$1" | grep -vE ': passed$|! busy machine' || tail -n 3 "$1"; } |
+        tail -n 12
+}
+
 # step NAME COMMAND...: runs it into its log, shows the log when it fails, and goes on.
 step() {
     local name=$1 begin=$SECONDS result=ok
@@ -59,9 +68,12 @@ step() {
         grep -vE '^\[[0-9]+/[0-9]+\] |^ +Start +[0-9]+: | +Passed +[0-9.]+ sec$' "$log" |
             grep -vE '\*\*\*Skipped|\(Skipped\)$| \.\.\. ok$|^\[(=+|-+| RUN +| +OK )\]|^$' |
             sed -E '/^[^ ]* \/ [^ ]*: passed$/,/^report: /d; s/\.{4,}/ /' | tail -n 300
+        remarks+=("$(failures_in "$log" | sed "s/^/$name: /")")
         [[ $name == setup ]] ||
             echo "To repeat this step: WALRUS_SEED=${WALRUS_SEED:-1} scripts/check.sh --only $name"
     fi
+    mapfile -t -O "${#remarks[@]}" remarks \
+        < <(sed -nE "s/^(Repeating|No verdict:) /$name: &/p" "$log")
     count_tests "$name" "$log"
     [[ $result == ok || $step_failed -gt 0 ]] || step_failed=1
     passed=$((passed + step_passed))
@@ -106,6 +118,8 @@ building() {
 print_results() {
     printf '\n'
     printf '%s\n' "${table[@]}" "total: $SECONDS s, and $total_cpu_s s of CPU time" ''
+    # CI systems often keep only the end of the output.
+    ((${#remarks[@]} == 0)) || printf '%s\n' "${remarks[@]}" ''
     printf '%d passed, %d failed\n' "$passed" "$failed"
     [[ $failed -eq 0 ]]
 }

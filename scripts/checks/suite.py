@@ -1,5 +1,8 @@
 #!/usr/bin/env python3
-"""Runs a suite of fault scenarios for scripts/check.sh, and counts its results."""
+"""Runs a suite of fault scenarios for scripts/check.sh, and counts its results.
+
+A scenario that gets no verdict beside the others is repeated alone.  A violation is never repeated.
+"""
 
 import argparse
 import os
@@ -69,8 +72,8 @@ def parse_arguments() -> argparse.Namespace:
     add("--shard", metavar="K/N", help="run only the Kth of N parts")
     add("--set", action="append", default=[], metavar="KEY=VALUE", help="override a value")
     add("--timed", action="store_true",
-        help="the limits need a quiet host: repeat a scenario without a verdict alone, and count "
-             "it as skipped if the host is still busy")
+        help="the limits need a quiet host: count a repeated scenario as skipped if the host is "
+             "still busy")
     add("--background", type=int, action="append", default=[], metavar="PID",
         help="pause this process and its descendants while a scenario is repeated")
     add("--limits-may-be-missed", action="store_true",
@@ -92,11 +95,12 @@ def main() -> int:
         alone = [*command, f"--scenario={name}"] if name else command
         if code == NO_VERDICT and options.limits_may_be_missed and is_inconclusive(name, first):
             code = LIVENESS_VIOLATION
-        if code == NO_VERDICT and options.timed and name:
+        if code == NO_VERDICT and name:
+            print(f"Repeating {name} alone, because it got no verdict", flush=True)
             with paused(options.background):
                 again, output = run([*alone, "--quiet", f"--out={options.out}/again-{number}"])
             code = again.get("") or again[name]
-            if code == NO_VERDICT and is_inconclusive(name, output):
+            if code == NO_VERDICT and options.timed and is_inconclusive(name, output):
                 code = LIVENESS_VIOLATION if options.limits_may_be_missed else SKIPPED
         if code in accepted:
             passed += 1
