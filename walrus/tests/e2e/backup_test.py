@@ -44,7 +44,8 @@ def records(servers: list[Walrusd], topic: str, partitions: int) -> list[list[di
     found: list[list[dict]] = [[] for _ in range(partitions)]
     for line in read.stdout.splitlines():
         record = json.loads(line.decode("latin-1"))
-        del record["broker"]
+        # A restore keeps the times of a LogAppendTime topic by producing them as create times.
+        del record["broker"], record["tstype"]
         found[record["partition"]].append(record)
     return found
 
