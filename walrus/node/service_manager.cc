@@ -16,9 +16,7 @@ namespace {
 // Of a machine that is too busy to send in time.
 constexpr std::uint64_t kIntervalsGranted = 12;
 
-}  // namespace
-
-bool notify_service_manager(const std::string& path, std::string_view state) {
+bool send_to_service_manager(const std::string& path, std::string_view state, int flags) {
     sockaddr_un address{};
     if (path.empty() || path.size() >= sizeof address.sun_path) return false;
     address.sun_family = AF_UNIX;
@@ -27,10 +25,16 @@ bool notify_service_manager(const std::string& path, std::string_view state) {
     const auto size = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + path.size());
     const int fd = ::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     if (fd < 0) return false;
-    const ssize_t sent = ::sendto(fd, state.data(), state.size(), MSG_NOSIGNAL,
+    const ssize_t sent = ::sendto(fd, state.data(), state.size(), MSG_NOSIGNAL | flags,
                                   reinterpret_cast<const sockaddr*>(&address), size);
     ::close(fd);
     return sent == static_cast<ssize_t>(state.size());
+}
+
+}  // namespace
+
+bool notify_service_manager(const std::string& path, std::string_view state) {
+    return send_to_service_manager(path, state, 0);
 }
 
 StartNotice::StartNotice(std::string path, std::uint64_t interval_ms)
@@ -68,7 +72,8 @@ void StartNotice::run() {
     MutexLock lock(mutex_);
     while (!is_over_)
         if (!ended_.wait_for(lock, interval_ms_) && !is_over_) {
-            notify_service_manager(path_, more_time + "\n" + status_line(status_));
+            // A full queue must not block the broker's start.  The notice is repeated anyway.
+            send_to_service_manager(path_, more_time + "\n" + status_line(status_), MSG_DONTWAIT);
             has_spoken_ = true;
         }
 }

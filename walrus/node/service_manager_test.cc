@@ -7,6 +7,7 @@
 
 #include <array>
 #include <string>
+#include <thread>
 
 namespace walrus::node {
 namespace {
@@ -37,6 +38,18 @@ public:
         const ssize_t size = ::recv(socket_, text.data(), text.size(), wait ? 0 : MSG_DONTWAIT);
         return {text.data(), static_cast<std::size_t>(std::max<ssize_t>(size, 0))};
     }
+    // Sends datagrams to this socket until its queue is full.
+    void fill() const {
+        sockaddr_un address{};
+        socklen_t size = sizeof address;
+        auto* const to = reinterpret_cast<sockaddr*>(&address);
+        ASSERT_EQ(::getsockname(socket_, to, &size), 0);
+        for (bool is_sent = true; is_sent;) {
+            const int sender = ::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+            is_sent = ::sendto(sender, "x", 1, MSG_DONTWAIT, to, size) == 1;
+            ::close(sender);
+        }
+    }
 
 private:
     const int socket_;
@@ -56,6 +69,18 @@ TEST(StartNotice, AsksForMoreTimeAgainAndAgainUntilItEnds) {
     }
     EXPECT_TRUE(notify_service_manager(manager.path(), "READY=1"));
     EXPECT_EQ(manager.next(true), "READY=1");
+}
+
+TEST(StartNotice, AManagerThatDoesNotReadCannotBlockTheStart) {
+    Manager manager;
+    manager.fill();
+    for (bool has_tried = false; !has_tried;) {
+        StartNotice notice(manager.path(), 0);
+        for (int i = 0; i < 1000; ++i) notice.say("starting");
+        std::this_thread::yield();
+        has_tried = notice.end();
+    }
+    for (std::string text; !(text = manager.next(false)).empty();) EXPECT_EQ(text, "x");
 }
 
 TEST(StartNotice, AStartThatIsQuickSendsNothing) {
