@@ -104,7 +104,10 @@ void SegmentNode::look_at(Reign& reign, std::uint32_t ticks) {
     if (reign.stopped_at != 0) {
         if (leader.is_delayed_by_link()) reign.link_delay_at = ticks_;
         const std::uint64_t waited = ticks_ - reign.stopped_at;
-        if (waited > 0 && waited % options_.propose_ticks == 0) propose_rollover(reign, *topic);
+        if (waited > 0 && waited % options_.propose_ticks == 0) {
+            reign.proposed = reign.proposed || leader.drained();
+            propose_rollover(reign, *topic);
+        }
     } else {
         // Who appends finds dead copies by itself; an idle topic must be looked at.
         reign.thin_ticks = is_thin(state_.data(), *topic) ? reign.thin_ticks + ticks : 0;

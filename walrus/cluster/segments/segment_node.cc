@@ -285,7 +285,11 @@ void SegmentNode::append(std::uint64_t request, TopicId topic, Batch batch) {
     }
     // Who was told to come again has not heard it yet: those behind him must not get in before him.
     const bool others_wait = busy_.contains(topic);
-    if (!found->leader || others_wait) {
+    // A follower can apply this leader's own rollover first, and then reports the segment as
+    // sealed.  The append waits for the next segment, which often has the same leader.
+    const bool awaits_own_rollover = found->proposed && found->leader->fenced() &&
+                                     ticks_ - found->stopped_at < options_.drain_ticks;
+    if (!found->leader || others_wait || awaits_own_rollover) {
         out_.appends.push_back({request, topic, AppendOutcome::kBusy, {}});
         busy_.insert(topic);
         return;

@@ -268,6 +268,72 @@ TEST(SegmentNode, ARestartedLeaderDoesNotGoOnInItsSegment) {
     EXPECT_EQ(nodes.read_all(topic), (Records{"a", "b"}));
 }
 
+// Broker 2 leads.  Its output is taken from it, so that it never applies a rollover.
+class FollowerAheadOfTheLeader : public ::testing::Test {
+protected:
+    FollowerAheadOfTheLeader() {
+        nodes_.append(topic_, "a");
+        nodes_.run();
+    }
+
+    bool proposes_rollover() {
+        return std::ranges::any_of(leader_.take_output().proposals, [](const CommandBody& body) {
+            return std::holds_alternative<SealAndOpen>(body);
+        });
+    }
+
+    void follower_reports_seal() {
+        const Segment& segment = nodes_.last(topic_);
+        leader_.step({1, 2,
+                      AppendReply{.key = {topic_, segment.number},
+                                  .epoch = segment.epoch,
+                                  .disk = segment.replica(1)->disk,
+                                  .status = AppendStatus::kSealed}});
+        ASSERT_TRUE(leader_.leader(topic_)->fenced());
+    }
+
+    void tick(std::uint32_t count) {
+        while (count-- > 0) leader_.tick(nodes_.wall_ms);
+    }
+
+    AppendOutcome append() {
+        leader_.append(99, topic_, {.records = 1, .data = Payload(std::string("b"))});
+        return leader_.take_output().appends.at(0).outcome;
+    }
+
+    TestNodes nodes_{3};
+    const TopicId topic_ = nodes_.create_topic(2);
+    SegmentNode& leader_ = nodes_.node(2);
+};
+
+TEST_F(FollowerAheadOfTheLeader, AppendsWaitForTheLeadersOwnRolloverButNotForever) {
+    leader_.request_rollover(topic_);
+    ASSERT_TRUE(proposes_rollover());
+    follower_reports_seal();
+    EXPECT_EQ(append(), AppendOutcome::kBusy);
+    tick(SegmentNodeOptions().drain_ticks);
+    EXPECT_EQ(append(), AppendOutcome::kNotLeader);
+}
+
+TEST_F(FollowerAheadOfTheLeader, AppendsAlsoWaitForARolloverThatLeftAFollowerBehind) {
+    nodes_.lose = [](const Message& message) { return message.to == 3; };
+    ASSERT_EQ(outcome(nodes_, nodes_.append(topic_, "a")), AppendOutcome::kCommitted);
+    leader_.request_rollover(topic_);
+    ASSERT_FALSE(proposes_rollover());
+    tick(SegmentNodeOptions().propose_ticks);
+    ASSERT_TRUE(proposes_rollover());
+    follower_reports_seal();
+    EXPECT_EQ(append(), AppendOutcome::kBusy);
+}
+
+TEST_F(FollowerAheadOfTheLeader, AppendsAreRejectedAfterASealThatTheLeaderDidNotPropose) {
+    follower_reports_seal();
+    for (int i = 0; i < 30; ++i) {
+        EXPECT_EQ(append(), AppendOutcome::kNotLeader);
+        tick(1);
+    }
+}
+
 TEST(SegmentNode, APausedLeaderIsFencedAndItsLateAppendHasNoKnownOutcome) {
     TestNodes nodes(4);
     const TopicId topic = nodes.create_topic(2);
