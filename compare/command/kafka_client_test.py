@@ -37,6 +37,16 @@ name = "mine"
 driver = "command"
 settings = { file = "mine.toml", nodes = 3, compression = "lz4" }
 """
+# Metadata omits the killed broker after 5 s, but still names it as a replica.
+FOLLOWER_DOWN = """name = "s"
+kind = "resilience"
+load = { rate_per_s = 100 }
+phases = { steady = "500ms", fault = "0s", healed = "500ms" }
+check = { timeout_multiplier = 4 }
+fault = [{ kind = "kill", target = "follower", most = 1, lasts = true, duration = "8s" },
+         { kind = "command", target = "follower", inject = "true", heal = "true" }]
+system = [{ name = "mine", driver = "command", settings = { file = "mine.toml", nodes = 3 } }]
+"""
 BENCHMARK = """name = "s"
 repetitions = 1
 workload = { partitions = 4, groups = 1, rate_per_s = 200, duration = "3s" }
@@ -71,6 +81,10 @@ class KafkaClient(unittest.TestCase):
         run = self.run_scenario(FAULTS)["runs"][0]
         self.assertEqual([fault["kind"] for fault in run["faults"]], ["kill"] * 3)
         self.assertIn("half-transaction", run["anomalies"])
+
+    def test_a_follower_is_found_while_metadata_omits_its_broker(self):
+        run = self.run_scenario(FOLLOWER_DOWN)["runs"][0]
+        self.assertEqual([fault["kind"] for fault in run["faults"]], ["kill", "command", "command"])
 
     def test_a_kept_broker_is_restarted_for_another_durability_class(self):
         rows = self.run_scenario(BENCHMARK, "--no-gate")["rows"]

@@ -37,11 +37,12 @@ Result<NodeList> find_role_once(const KafkaOptions& options, harness::NodeGroup&
             last = Error{Errc::kTimeout, "no running node is the active controller"};
             continue;
         }
-        const auto view = ask_server(options, nodes.facts(i).address, topic, kMetadataTimeoutMs);
+        auto view = ask_server(options, nodes.facts(i).address, topic, kMetadataTimeoutMs);
         if (!view) {
             last = view.error();
             continue;
         }
+        view->ports.insert(hints.initial_ports.begin(), hints.initial_ports.end());
         const auto node_of = [&](std::uint32_t id) {
             return hints.node_of ? hints.node_of(id) : node_by_port(nodes, *view, id);
         };
@@ -63,12 +64,14 @@ Result<NodeList> find_role_once(const KafkaOptions& options, harness::NodeGroup&
     return last;
 }
 
-// Returns why the node is not a member of the whole cluster yet, or "".
+// Returns why the node is not a member of the whole cluster yet, or "".  Stores the brokers that
+// the node lists in `ports`.
 std::string why_not_joined(const KafkaOptions& options, const harness::NodeGroup& nodes,
-                           std::uint32_t node) {
+                           std::uint32_t node, BrokerPorts& ports) {
     const harness::NodeFacts facts = nodes.facts(node);
     const auto view = ask_server(options, facts.address, "", kMetadataTimeoutMs);
     if (!view) return view.error().message;
+    ports = view->ports;
     if (view->ports.size() == nodes.count()) return "";
     return fmt::format("{} lists {} brokers", facts.name, view->ports.size());
 }
@@ -89,20 +92,21 @@ Result<NodeList> find_role(const KafkaOptions& options, harness::NodeGroup& node
     return found;
 }
 
-Status await_cluster(const KafkaOptions& options, harness::NodeGroup& nodes,
-                     const std::function<bool(std::uint32_t)>& is_complete) {
+Result<BrokerPorts> await_cluster(const KafkaOptions& options, harness::NodeGroup& nodes,
+                                  const std::function<bool(std::uint32_t)>& is_complete) {
     std::string problem;
+    BrokerPorts ports;
     wait_until(options.start_timeout_ms * 1'000'000, [&] {
         problem.clear();
         for (std::uint32_t node = 0; node < nodes.count() && problem.empty(); ++node) {
-            problem = why_not_joined(options, nodes, node);
+            problem = why_not_joined(options, nodes, node, ports);
             if (problem.empty() && is_complete && !is_complete(node))
                 problem = "the metadata quorum is incomplete";
         }
         return problem.empty() || !nodes.check_alive();
     });
     WALRUS_RETURN_IF_ERROR(nodes.check_alive());
-    if (problem.empty()) return {};
+    if (problem.empty()) return ports;
     return Error{
         Errc::kTimeout,
         fmt::format("the {} brokers did not form a cluster within {} s ({}); see server.log "

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -11,12 +12,17 @@
 
 namespace walrus::compare {
 
+// The advertised port of each broker, by its id.
+using BrokerPorts = std::map<std::uint32_t, std::int32_t>;
+
 // What the launcher knows beyond the protocol.  Each function may be null.
 struct RoleHints {
     // Returns the node with a broker id.  Without it, the broker's port identifies the node.
     std::function<std::optional<std::uint32_t>(std::uint32_t id)> node_of = {};
     // Without it, the controller is the one that the Metadata response names.
     std::function<bool(std::uint32_t node)> is_controller = {};
+    // Identifies the replicas on brokers that Metadata omits while it considers them to be down.
+    BrokerPorts initial_ports = {};
 };
 
 // Returns the nodes that have the role for partition 0 of `topic`.  Fails with kTimeout if no
@@ -25,9 +31,9 @@ Result<std::vector<std::uint32_t>> find_role(const KafkaOptions& options, harnes
                                              const RoleHints& hints, harness::Role role,
                                              const std::string& topic);
 
-// Returns when every node lists all nodes as brokers, and `is_complete`, if set, holds for it.
+// Returns the brokers once every node lists all nodes, and `is_complete`, if set, holds for it.
 // Fails with kClosed if a node exits, and with kTimeout after the start timeout.
-Status await_cluster(const KafkaOptions& options, harness::NodeGroup& nodes,
-                     const std::function<bool(std::uint32_t node)>& is_complete = {});
+Result<BrokerPorts> await_cluster(const KafkaOptions& options, harness::NodeGroup& nodes,
+                                  const std::function<bool(std::uint32_t node)>& is_complete = {});
 
 }  // namespace walrus::compare

@@ -62,7 +62,9 @@ public:
         KafkaOptions& options = parts_.options;
         nodes_ = std::move(started);
         if (nodes_ != nullptr) {
-            WALRUS_RETURN_IF_ERROR(await_cluster(options, *nodes_));
+            auto brokers = await_cluster(options, *nodes_);
+            if (!brokers) return std::move(brokers).error();
+            initial_ports_ = *std::move(brokers);
         } else if (options.address.empty()) {
             nodes_ = std::make_unique<harness::NodeGroup>();
             options.tls_directory = std::filesystem::absolute(request.directory);
@@ -248,8 +250,9 @@ private:
         return nodes_->wait_status(node);
     }
     Result<std::vector<std::uint32_t>> find(harness::Role role) override {
-        return find_role(parts_.options, *nodes_, group_ ? group_->role_hints() : RoleHints{}, role,
-                         topic_name(0));
+        return find_role(parts_.options, *nodes_,
+                         group_ ? group_->role_hints() : RoleHints{.initial_ports = initial_ports_},
+                         role, topic_name(0));
     }
     Result<std::unique_ptr<harness::Reader>> reader(std::uint32_t node,
                                                     std::uint32_t topic) override {
@@ -371,6 +374,7 @@ private:
     const KafkaParts& machine_;                  // The driver's.
     std::unique_ptr<harness::NodeGroup> nodes_;  // Null if another process started the brokers.
     std::unique_ptr<ServerGroup> group_;         // Null unless the built-in launcher started them.
+    BrokerPorts initial_ports_;                  // Empty unless a driver file started them.
     std::unique_ptr<KafkaAdmin> admin_;
     Settings producer_live_;
     std::optional<RunTopics> topics_;

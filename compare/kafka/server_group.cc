@@ -138,11 +138,12 @@ Status ServerGroup::start_all() {
     for (std::uint32_t i = 0; i < count(); ++i)
         WALRUS_RETURN_IF_ERROR(nodes_.wait_ready(i, timeout_ms));
     if (count() == 1) return {};
-    return await_cluster(kind_.options, nodes_, [&](std::uint32_t node) {
+    const auto brokers = await_cluster(kind_.options, nodes_, [&](std::uint32_t node) {
         if (kind_.brand == Brand::kKafka) return true;
         const auto voters = ask_voters(servers_[node].place.host, servers_[node].ports.admin);
         return voters && voters->size() >= std::min<std::size_t>(count(), kWalrusVoters);
     });
+    return brokers ? Status() : brokers.error();
 }
 
 bool ServerGroup::has_data(std::uint32_t node) const {
