@@ -183,6 +183,16 @@ class Records(Case):
         self.cli("consume", "records", "--from", "5", "-e", code=1)
         self.cli("consume", "absent", "-e", code=3)
 
+    def test_the_partition_field_applies_only_with_keep_partition(self):
+        lines = "".join(f'{{"key":"k","value":"v","partition":{n}}}\n' for n in (0, 1, 1, 2, 2, 2))
+        ends = {}
+        for topic, options in (("kept", ["--keep-partition"]), ("hashed", [])):
+            self.cli("topics", "create", topic, "--partitions", "3")
+            self.cli("produce", topic, "-i", "jsonl", "--linger-ms", "0", *options, stdin=lines)
+            ends[topic] = [partition["end_offset"] for partition in self.json("offsets", topic)]
+        self.assertEqual(ends["kept"], [1, 2, 3])
+        self.assertEqual(sorted(ends["hashed"]), [0, 0, 6])
+
     def test_json_is_stored_byte_for_byte(self):
         self.cli("topics", "create", "documents")
         documents = ['{"id":98765432109876543210,"amount":100.10,"b":1, "a":2}',
