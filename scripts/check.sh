@@ -51,7 +51,7 @@ ci_steps=(slow faults rare-faults java object-store upgrade sanitized threads cl
 sliced_steps=(gray gray-full gray-kafka scenarios partitions mutants known-losses stores
     differential spec-full dev-programs dev-scripts tsan fuzz headers)
 declare -A part_counts=([scenarios]=3 [dev-programs]=4 [dev-scripts]=3 [tsan]=2 [gray-kafka]=3
-    [gray-full]=7 [known-losses]=2)
+    [gray-full]=7 [known-losses]=2 [spec-full]=4)
 declare -A suites=(
     [faults]=scenarios/suites/quick.toml
     [rare-faults]=scenarios/suites/rare-faults.toml
@@ -318,7 +318,7 @@ run_step() {
         format) check_format ;;
         gate) build gate && run_tests gate gate -E "$slow_tests|$minio_tests" ;;
         spec) check_specification ;;
-        spec-full) check_specification --full ;;
+        spec-full) check_specification --full --shard "$(shard_of "$1")" ;;
         slow) slow ;;
         faults | rare-faults)
             run_suite "$1" --jobs 4 "${busy_host[@]}" --set system.0.settings.broker.loops=3

@@ -270,9 +270,18 @@ def run_all(todo: Iterator[Check]) -> int:
     return 1 if failed else 0
 
 
+def shard(text: str) -> tuple[int, int]:
+    """Parses K/N."""
+    number, count = map(int, text.split("/"))
+    if not 1 <= number <= count:
+        raise ValueError(text)
+    return number, count
+
+
 def arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="spec.sh", add_help=False)
     parser.add_argument("--full", action="store_true")
+    parser.add_argument("--shard", type=shard, default=(1, 1))
     parser.add_argument("--workers", default=str(os.cpu_count() or 1))
     parser.add_argument("what", nargs="?", choices=["model", "bug", "trace"])
     parser.add_argument("names", nargs="*")
@@ -307,7 +316,11 @@ def main() -> int:
     try:
         if given.what:
             return run_all(iter([wanted(given.what, given.names, given.workers)]))
-        return run_all(checks(given.full, first, given.workers))
+        number, count = given.shard
+        todo = list(checks(given.full, first, given.workers))[number - 1::count]
+        if not todo:
+            raise Missing(f"part {number} of {count} has no checks; ask for fewer parts")
+        return run_all(iter(todo))
     except Missing as fault:
         print(f"spec.sh: {fault}", file=sys.stderr)
         return 2

@@ -6,7 +6,7 @@
 #   spec.sh bug NAME          how a known bug does harm, as a story
 #   spec.sh trace SEED [BUG]  one simulated cluster, as it is or with a known bug in its code
 # A wrong name is answered with those that there are.
-# Options: --workers N (threads of TLC; all processors).
+# Options: --workers N (threads of TLC; all processors), --shard K/N (the Kth of N parts).
 # Exit code 0: all is as it should be; 1: it is not; 2: wrong usage, or something is missing.
 # WALRUS_SEED names the first cluster; without it, it is drawn.
 set -euo pipefail
