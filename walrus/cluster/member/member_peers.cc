@@ -22,10 +22,11 @@ void ClusterMember::Impl::notice_nodes() {
         if (id == options_.id) continue;
         const auto known = file_.peers.find(id);
         if (node.state == cluster::NodeState::kRemoved) {
+            // The transport forgets removed brokers at a restart, and must keep rejecting them.
+            departing_.try_emplace(id, ticks_);
             if (known == file_.peers.end()) continue;
             file_.peers.erase(known);
             file_stale_ = true;
-            departing_[id] = ticks_;
         } else if (known == file_.peers.end() ||
                    (!replays_history && known->second != node.peer_address)) {
             file_.peers[id] = node.peer_address;
