@@ -3,6 +3,7 @@ walrus_room(cluster_member
           shards/shard_link.h health/health_reporter.h scrub/scrub_types.h
           member_file.h min_in_sync_restorer.h settings.h disks/store_layout.h
           disks/replica_location.h voter_selection.h jobs.h
+          joining/join_message.h joining/seed_discovery.h
   SOURCES joining/admission.cc calls.cc joining/claims.cc departure.cc joining/first_member.cc
           joining/join_message.cc joining/joining.cc
           member.cc member_file.cc member_impl.cc member_peers.cc operation_codec.cc operators.cc
@@ -16,7 +17,7 @@ walrus_room(cluster_member
           disks/replica_placement.cc disks/shard_stores.cc disks/store_host.cc disks/store_layout.cc
           joining/voter_changes.cc operations/decommissioner.cc operations/evacuation.cc
           operations/removal_checks.cc operations/unclean_sealer.cc
-          disks/reserve_file.cc disks/space_monitor.cc
+          disks/reserve_file.cc disks/space_monitor.cc joining/seed_discovery.cc
   DEPS    walrus::base walrus::cluster_segments walrus::env walrus::net walrus::net_peers
           walrus::raft walrus::raft_storage
           walrus::cluster_store walrus::wal
@@ -31,7 +32,7 @@ if(WALRUS_BUILD_TESTS)
                       snapshots/metadata_log_test.cc voter_selection_test.cc jobs_test.cc
                       shards/shard_map_test.cc disks/disks_test.cc
                       calls_test.cc operations/decommission_test.cc
-                      disks/full_disks_test.cc
+                      disks/full_disks_test.cc joining/seed_discovery_test.cc
               DEPS walrus::cluster_member walrus::testing)
   walrus_test(walrus_cluster_threads_test LABEL unit SOURCES test_members.cc threads_test.cc
               DEPS walrus::cluster_member walrus::testing)
