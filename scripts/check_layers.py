@@ -171,7 +171,9 @@ WORDS = (
         "go through env::Env and env::File (env/env.h)",
         where=("walrus/*",),
         # A test that kills its child talks to it through a pipe.
-        allowed=("walrus/env/*", "walrus/testing/sim_*", "walrus/wal/*kill_*"),
+        # The file watcher reads the operator's files, which OpenSSL also opens by their paths.
+        allowed=("walrus/env/*", "walrus/testing/sim_*", "walrus/wal/*kill_*",
+                 "walrus/node/config/file_watcher.cc"),
     ),
     Word(
         "sleep",

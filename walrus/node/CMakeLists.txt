@@ -28,7 +28,8 @@ walrus_room(node
           remote/object_store_host.cc remote/object_store_report.cc
           admin/authentication_metrics.cc config/oauth_settings.cc
           config/share_settings.cc admin/backup_endpoints.cc
-          cluster/space_check.cc
+          cluster/space_check.cc config/file_watcher.cc config/listener_security.cc reloader.cc
+          seeds/predecessor_removal.cc seeds/seeded_start.cc seeds/stored_identity.cc
   DEPS    walrus::base walrus::broker walrus::env walrus::net walrus::node_access walrus::node_kafka
           walrus::node_text walrus::protocol walrus::records walrus::wal
   PRIVATE_DEPS fmt::fmt nlohmann_json::nlohmann_json tomlplusplus::tomlplusplus
@@ -38,6 +39,7 @@ walrus_room(node
           admin/allowed_hosts_test.cc admin/exposition_test.cc admin/http_framer_test.cc
           cluster/upgrade/adoption_test.cc cluster/stop_check_test.cc
           memory/memory_limit_test.cc memory/memory_plan_test.cc admin/http_message_test.cc
+          config/file_watcher_test.cc
   TEST_DEPS walrus::testing
 )
 

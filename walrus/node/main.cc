@@ -32,16 +32,16 @@
 #include "walrus/net/asio_loop.h"
 #include "walrus/node/admin/admin_source.h"
 #include "walrus/node/config/config.h"
-#include "walrus/node/config/door_settings.h"
 #include "walrus/node/config/ephemeral.h"
 #include "walrus/node/config/oauth_settings.h"
 #include "walrus/node/config/object_store_settings.h"
-#include "walrus/node/config/reload.h"
 #include "walrus/node/config/security_warnings.h"
 #include "walrus/node/disk_facts.h"
 #include "walrus/node/exhausted_resources.h"
 #include "walrus/node/log_output.h"
+#include "walrus/node/reloader.h"
 #include "walrus/node/remote/object_store_host.h"
+#include "walrus/node/seeds/seeded_start.h"
 #include "walrus/node/server.h"
 #include "walrus/node/service_manager.h"
 #include "walrus/node/signals.h"
@@ -70,9 +70,8 @@ Examples:
     walrusd --ephemeral
   Accept Kafka clients from other hosts:
     walrusd --data-dir /var/lib/walrus --kafka-host 0.0.0.0 --kafka-advertise-host broker1
-  Start a cluster, then add a second broker:
-    walrusd --raft-host 10.0.0.1
-    walrusd --node-id 2 --raft-host 10.0.0.2 --join 10.0.0.1:6000
+  Start a cluster, with this command and the host's own address on each of three hosts:
+    walrusd --raft-host 10.0.0.1 --seeds 10.0.0.1:6000,10.0.0.2:6000,10.0.0.3:6000
   Use TLS between brokers:
     walrusd --peer-tls-cert broker.pem --peer-tls-key broker.key --peer-tls-ca ca.pem
   Require TLS from clients:
@@ -96,6 +95,7 @@ Signals:
   SIGHUP reopens the log file and reloads the server log settings, the TLS certificates, the
   client TLS, authentication and authorization settings with the users and ACL files, and
   admin_token_file, admin_tls_only and admin_allowed_hosts. Other settings require a restart.
+  Changed certificates, users, ACLs and admin tokens also take effect without a signal.
 
 Exit codes:
   0 clean shutdown
@@ -388,8 +388,6 @@ private:
     void on_trouble(const std::string& why);
     void end(int signal);
     void read_again();
-    void secure_clients(Config& wanted);
-    void renew_certificates();
     void notify_reloading();
 
     const Arguments& arguments_;
@@ -401,10 +399,17 @@ private:
     std::atomic<bool> is_ending_ = false;
     net::AsioLoop loop_;
     std::unique_ptr<Server> server_;
+    Reloader reloader_{config_, loop_, server_};
 };
 
 int Running::run() {
-    log_start(config_.config, raise_open_files());
+    const bool has_seeds = !config_.config.seeds.empty();
+    if (!has_seeds) log_start(config_.config, raise_open_files());
+    const auto on_identity = [&] {
+        if (auto sink = make_log_sink(config_.config, system_clock()))
+            set_log_sink(*std::move(sink));
+        log_start(config_.config, raise_open_files());
+    };
     const ServerEvents events = {.ready = [&] { on_ready(); },
                                  .troubled = [&](const std::string& why) { on_trouble(why); },
                                  .failed =
@@ -412,9 +417,11 @@ int Running::run() {
                                          exit_code_ = fail(error);
                                          loop_.stop();
                                      }};
-    auto server = Server::start(config_, loop_, events);
+    auto server = has_seeds ? start_from_seeds(config_, loop_, events, on_identity)
+                            : Server::start(config_, loop_, events);
     if (!server) return fail(server.error());
     server_ = *std::move(server);
+    if (server_ == nullptr) return kClean;
 
     const SignalThread signals([this](int signal) { on_signal(signal); });
     hold_signals(SIG_UNBLOCK, {SIGHUP, SIGINT, SIGTERM});
@@ -462,62 +469,10 @@ void Running::end(int signal) {
     });
 }
 
-// The log file is opened anew even if the configuration cannot be read: it may have been moved
-// away.  What fails leaves everything as it was.
 void Running::read_again() {
     notify_reloading();
-    const auto read = load_config(arguments_, Reading::kAgain);
-    ResolvedConfig wanted = read ? *read : config_;
-    wanted.config.bootstrap = config_.config.bootstrap;
-    wanted.config.restore_from_object_store = config_.config.restore_from_object_store;
-    wanted.config.restore_checkpoint = config_.config.restore_checkpoint;
-    secure_clients(wanted.config);
-    const Reload found = reload(config_, wanted);
-    auto sink = make_log_sink(found.config.config, system_clock());
-    if (sink) {
-        set_log_sink(*std::move(sink));
-        config_ = found.config;
-        log(LogLevel::kInfo, fmt::format("SIGHUP: reopened the server log{}{}",
-                                         found.taken.empty() ? "" : "; applied: ", found.taken));
-    } else {
-        keep_door_settings(found.config.config, config_.config);
-        log(LogLevel::kError,
-            fmt::format("SIGHUP: reload failed, keeping the previous server log settings: {}",
-                        sink.error().to_string()));
-    }
-    server_->show_config(config_);
-    if (!read)
-        log(LogLevel::kError,
-            fmt::format("SIGHUP: reload failed, keeping the previous configuration: {}",
-                        read.error().to_string()));
-    if (!found.need_restart.empty())
-        log(LogLevel::kWarn,
-            fmt::format("SIGHUP: changed settings that require a restart: {}", found.need_restart));
-    renew_certificates();
+    reloader_.on_sighup(load_config(arguments_, Reading::kAgain));
     if (!is_ending_) notify_service_manager(manager_, "READY=1");
-}
-
-// `wanted` has what holds afterwards.
-void Running::secure_clients(Config& wanted) {
-    const Status secured = server_->secure_clients(wanted);
-    if (secured)
-        return log(LogLevel::kInfo,
-                   "SIGHUP: reloaded the client security settings and files; TLS changes apply to "
-                   "new connections");
-    keep_door_settings(config_.config, wanted);
-    log(LogLevel::kError,
-        fmt::format("SIGHUP: reload failed, keeping the previous client security settings: {}",
-                    secured.error().message));
-}
-
-void Running::renew_certificates() {
-    if (config_.config.peer_tls_cert.empty()) return;
-    const Status renewed = server_->renew_certificates();
-    if (!renewed)
-        return log(LogLevel::kError,
-                   fmt::format("SIGHUP: reload failed, keeping the previous peer certificates: {}",
-                               renewed.error().message));
-    log(LogLevel::kInfo, "SIGHUP: reloaded the peer certificates; they apply to new connections");
 }
 
 // sd_notify(3): with Type=notify-reload the manager waits for the next READY=1.
@@ -566,7 +521,9 @@ int main_of(int argc, char** argv) {
     if (arguments.check_config) return check_config(*resolved, arguments);
     if (arguments.print_config) return kClean;
 
-    auto sink = make_log_sink(resolved->config, system_clock());
+    Config for_log = resolved->config;
+    if (!resolved->has_fixed_id()) for_log.node_id = 0;
+    auto sink = make_log_sink(for_log, system_clock());
     if (!sink) return complain(kIo, sink.error().to_string());
     set_log_sink(*std::move(sink));
     return Running(arguments, *resolved).run();

@@ -26,6 +26,7 @@
 #include "walrus/node/config/door_settings.h"
 #include "walrus/node/config/group_settings.h"
 #include "walrus/node/config/kafka_options.h"
+#include "walrus/node/config/listener_security.h"
 #include "walrus/node/config/oauth_settings.h"
 #include "walrus/node/config/security_warnings.h"
 #include "walrus/node/kafka/service.h"
@@ -65,7 +66,8 @@ public:
     Status open();
     Status check();
     const OpenPorts& ports() const override { return ports_; }
-    void show_config(const ResolvedConfig& config) override;
+    void show_config(const ResolvedConfig& config,
+                     std::span<const std::string> reload_problems) override;
     Status renew_certificates() override { return storage_->renew_certificates(); }
     Status secure_clients(const Config& config) override;
     void shut_down(std::function<void(Status)> done) override;
@@ -74,7 +76,6 @@ private:
     Status open_doors();
     Status open_kafka_doors(net::ServerOptions options);
     Result<OpenPort> open_kafka_door(net::ServerOptions options, const kafka::Listener* listener);
-    net::ServerTls tls_of(std::size_t door, const net::ServerTls& usual) const;
     void advertise();
     Result<OpenPort> open_door(net::ServerOptions options, net::HandlerFactory make_handler);
     void admit(const kafka::Admission& admission, const OAuthConfig& oauth);
@@ -124,6 +125,7 @@ private:
     std::unique_ptr<TextService> text_;
     std::unique_ptr<kafka::KafkaService> kafka_;
     net::ServerTls client_tls_;
+    std::vector<net::ServerTls> listener_tls_;  // It has an entry for each of doors_.
     kafka::Admission admission_;
     SecurityWarnings config_warnings_;  // These change only with a reload.
     SecurityWarnings warnings_;
@@ -217,7 +219,7 @@ Status NodeServer::open_kafka_doors(net::ServerOptions options) {
         if (!port) return port.error();
         ports_.kafka = *std::move(port);
     }
-    auto listeners = kafka::parse_listeners(config_.kafka_listeners);
+    auto listeners = configured_listeners(config_);
     if (!listeners) return listeners.error();
     listeners_ = *std::move(listeners);
     first_listener_ = doors_.size();
@@ -225,7 +227,9 @@ Status NodeServer::open_kafka_doors(net::ServerOptions options) {
         options.name = "kafka-" + each.name;
         options.host = each.host;
         options.port = each.port;
-        options.tls = tls_of(doors_.size(), client_tls_);
+        auto tls = load_listener_tls(each);
+        if (!tls) return tls.error();
+        options.tls = *std::move(tls);
         const auto port = open_kafka_door(options, &each);
         if (!port) return port.error();
     }
@@ -243,12 +247,6 @@ Result<OpenPort> NodeServer::open_kafka_door(net::ServerOptions options,
     for (std::uint32_t i = 0; i < other_loops_.size(); ++i)
         options.other_loops[i].make_handler = handlers_of(i + 1);
     return open_door(std::move(options), handlers_of(0));
-}
-
-net::ServerTls NodeServer::tls_of(std::size_t door, const net::ServerTls& usual) const {
-    if (door < first_listener_) return usual;
-    if (!listeners_[door - first_listener_].has_tls) return {};
-    return {.context = usual.context, .is_required = true};
 }
 
 // Again with each look, until the cluster has it.
@@ -269,6 +267,7 @@ Result<OpenPort> NodeServer::open_door(net::ServerOptions options,
     const std::string name = options.name;
     const std::string host = options.host;
     if (only_checks_) options.port = 0;  // Whoever has it may keep it.
+    listener_tls_.push_back(options.tls);
     auto door = net::FrameServer::listen(loop_, std::move(options), std::move(make_handler));
     if (!door) return door.error();
     doors_.push_back(*std::move(door));
@@ -289,22 +288,25 @@ Status NodeServer::secure_clients(const Config& config) {
     if (!mapper) return mapper.error();
     auto rules = load_rules(config, IneffectiveAcls::kReject);
     if (!rules) return rules.error();
-    if (tls->context == nullptr && std::ranges::any_of(listeners_, &kafka::Listener::has_tls))
+    const auto listeners = configured_listeners(config);
+    if (!listeners)
         return Error{Errc::kInvalidArgument,
-                     "client_tls cannot be turned off while a listener of kafka_listeners uses "
-                     "TLS; remove that listener and restart"};
-    if (!admission->has_sasl() && std::ranges::any_of(listeners_, &kafka::Listener::needs_login))
-        return Error{Errc::kInvalidArgument,
-                     "client_login cannot be turned off while a listener of kafka_listeners uses "
-                     "SASL; remove that listener and restart"};
+                     listeners.error().message + "; changing a listener requires a restart"};
+    std::vector<net::ServerTls> listener_tls(first_listener_, *tls);
+    for (const kafka::Listener& each : *listeners) {
+        auto loaded = load_listener_tls(each);
+        if (!loaded) return loaded.error();
+        listener_tls.push_back(*std::move(loaded));
+    }
     for (std::size_t door = 0; door < doors_.size(); ++door) {
-        const Status taken = doors_[door]->set_tls(tls_of(door, *tls));
+        const Status taken = doors_[door]->set_tls(listener_tls.at(door));
         if (taken) continue;
         for (std::size_t other = 0; other < door; ++other)
-            WALRUS_ASSERT(doors_[other]->set_tls(tls_of(other, client_tls_)));
+            WALRUS_ASSERT(doors_[other]->set_tls(listener_tls_[other]));
         return taken;
     }
     client_tls_ = *std::move(tls);
+    listener_tls_ = std::move(listener_tls);
     admit(*admission, config.oauth);
     guard_.set_mapper(*std::move(mapper));
     set_rules(*std::move(rules));
@@ -336,11 +338,15 @@ void NodeServer::set_rules(std::shared_ptr<const Rules> rules) {
     guard_.set_rules(std::move(rules));
 }
 
-void NodeServer::show_config(const ResolvedConfig& config) {
+void NodeServer::show_config(const ResolvedConfig& config,
+                             std::span<const std::string> reload_problems) {
     admin_source_.config = config;
     config_warnings_ = listener_warnings(config.config, ports_, guard_.file_rules().get());
     for (SecurityWarning& warning : config_warnings(config.config))
         config_warnings_.push_back(std::move(warning));
+    admin_source_.has_reload_failed = !reload_problems.empty();
+    for (const std::string& problem : reload_problems)
+        config_warnings_.push_back(reload_warning(problem));
     update_warnings();
 }
 
@@ -431,11 +437,11 @@ void NodeServer::serve() {
     admin_source_.disk = [this]() -> const DiskWatch& { return look_at_disk(); };
     admin_source_.text = text_.get();
     admin_source_.syncs = &sync_times_;
-    admin_source_.client_tls = &client_tls_;
+    admin_source_.listener_tls = &listener_tls_;
     admin_source_.guard = &guard_;
     admin_source_.memory = &memory_;
     admin_source_.warnings = [this]() -> const SecurityWarnings& { return update_warnings(); };
-    show_config(resolved_);
+    show_config(resolved_, {});
     if (admin_ != nullptr) admin_->serve(admin_source_);
     startup_timer_ = loop_.after_ms(kStartupWaitMs, [this] { finish_startup(); });
     watch();
@@ -448,6 +454,10 @@ std::string NodeServer::not_ready() const {
 
 void NodeServer::finish_startup() {
     loop_.cancel(std::exchange(startup_timer_, 0));
+    if (storage_->is_forming()) {
+        startup_timer_ = loop_.after_ms(kStartupWaitMs, [this] { finish_startup(); });
+        return;
+    }
     if (!fence_)
         fence_.emplace(ClientFence::Parts{loop_, storage_->cluster_member(), storage_->transport(),
                                           doors_, config_.broker_session_timeout_ms});

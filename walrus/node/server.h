@@ -52,7 +52,9 @@ public:
 
     virtual const OpenPorts& ports() const = 0;
     // Settings that are not the server's own, such as those of the log, are others now.
-    virtual void show_config(const ResolvedConfig& config) = 0;
+    // `reload_problems` say why changed security files are not in effect.
+    virtual void show_config(const ResolvedConfig& config,
+                             std::span<const std::string> reload_problems) = 0;
     // As ClusterStorage has it.
     virtual Status renew_certificates() = 0;
     // Takes over what door_settings.h knows of `config` and reads those files

@@ -283,11 +283,19 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "The peer TLS certificate of broker {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
-          description: "Replace the files peer_tls_cert and peer_tls_key, then run systemctl reload walrusd."
+          description: "Replace the files peer_tls_cert and peer_tls_key. The broker reloads them by itself."
 
       - alert: WalrusClientCertificateEnds
         expr: walrus_client_certificate_expiry_timestamp_seconds - time() < 14 * 24 * 3600
         labels: {severity: ticket}
         annotations:
           summary: "The TLS certificate that broker {{ $labels.instance }} presents to clients expires in {{ $value | humanizeDuration }}"
-          description: "Replace the files client_tls_cert and client_tls_key, then run systemctl reload walrusd."
+          description: "Replace the files client_tls_cert and client_tls_key, or those in listener_security. The broker reloads them by itself."
+
+      - alert: WalrusSecurityReloadFailed
+        expr: walrus_security_reload_failed == 1
+        for: 2m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Broker {{ $labels.instance }} cannot load a changed security file, and still uses the previous files"
+          description: "walrus-cli doctor names the file. Correct it before the broker restarts."

@@ -243,11 +243,19 @@ void add_listeners(const AdminSource& source, Exposition& out) {
 
 void add_clients(const AdminSource& source, Exposition& out) {
     add_authentication_metrics(source, out);
-    out.family(
-        "walrus_client_certificate_expiry_timestamp_seconds", kGauge,
-        "Unix time at which the TLS certificate that this broker presents to clients expires.");
-    if (source.client_tls != nullptr && source.client_tls->context != nullptr)
-        out.sample({}, static_cast<double>(source.client_tls->context->expires_s()));
+    out.family("walrus_client_certificate_expiry_timestamp_seconds", kGauge,
+               "Unix time at which the first of the TLS certificates that this broker presents to "
+               "clients expires.");
+    std::int64_t expiry_s = INT64_MAX;
+    if (source.listener_tls != nullptr) {
+        for (const net::ServerTls& tls : *source.listener_tls)
+            if (tls.context != nullptr) expiry_s = std::min(expiry_s, tls.context->expires_s());
+    }
+    if (expiry_s != INT64_MAX) out.sample({}, static_cast<double>(expiry_s));
+    out.one("walrus_security_reload_failed", kGauge,
+            "1 if a changed certificate, users file, ACL file or admin token could not be loaded, "
+            "so that the previous files are still in effect.",
+            std::uint64_t{source.has_reload_failed});
     if (source.guard != nullptr) {
         out.one("walrus_denied_requests_total", kCounter,
                 "Number of operations that the ACLs denied.", source.guard->refusals());

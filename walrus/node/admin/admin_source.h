@@ -47,7 +47,7 @@ struct AdminSource {
     const oauth::TokenVerifier* tokens = nullptr;
     const TextService* text = nullptr;
     const broker::SyncTimes* syncs = nullptr;
-    const net::ServerTls* client_tls = nullptr;
+    const std::vector<net::ServerTls>* listener_tls = nullptr;
     Guard* guard = nullptr;
     const MemoryManager* memory = nullptr;
     std::function<const SecurityWarnings&()> warnings = {};  // As they are now.
@@ -55,6 +55,7 @@ struct AdminSource {
     ResolvedConfig config;
     std::uint64_t started_ms = 0;  // By the loop's monotonic clock.
     bool is_draining = false;
+    bool has_reload_failed = false;
 };
 
 // What /proc says about this process; 0 what it does not.

@@ -15,6 +15,7 @@
 #include "walrus/net/peers/peer_transport.h"
 #include "walrus/node/cluster/peer_options.h"
 #include "walrus/node/cluster/upgrade/adoption.h"
+#include "walrus/node/seeds/stored_identity.h"
 
 namespace walrus::node {
 namespace {
@@ -75,7 +76,7 @@ Status ClusterStorage::open() {
     for_broker.metadata_applied = parts_.metadata_applied;
     for_broker.tail_cache_bytes = parts_.memory.tail_cache_bytes;
     for_broker.compaction_key_bytes = parts_.memory.compaction_key_bytes;
-    for_broker.failed = parts_.failed;
+    for_broker.failed = [this](const Error& error) { fail(error, false); };
     if (object_store_ != nullptr) for_broker.remote = object_store_->context();
     for_broker.remote_cache_bytes = parts_.object_store_memory.cache_bytes;
     auto broker = broker::ClusterBroker::open(std::move(for_broker), parts_.loop);
@@ -90,6 +91,9 @@ Status ClusterStorage::open() {
     if (member_->shard_count() > 0)
         log(LogLevel::kInfo, fmt::format("the number of shards is {}", member_->shard_count()));
     admin_.emplace(*broker_, *member_, *transport_, broker_->remote_storage());
+    if (!config_.seeds.empty())
+        predecessor_removal_.emplace(parts_.loop, *member_,
+                                     [this] { return member_not_ready().empty(); });
     if (object_store_ == nullptr && !member_->state().data().objects.empty())
         log(LogLevel::kWarn,
             "the cluster has records in an object store, but this broker was started without "
@@ -121,7 +125,7 @@ Status ClusterStorage::listen() {
     options.on_event = [this](const net::PeerEvent& event) { on_peer_event(event); };
     auto transport = net::PeerTransport::listen(parts_.loop, parts_.random, options);
     const bool is_taken = !transport && transport.error().code == Errc::kBusy;
-    if (is_taken && !config_.bootstrap && config_.join.empty()) {
+    if (is_taken && !config_.expects_peers()) {
         // Several servers on one machine need no ports for peers of their own.
         port_taken_ = transport.error();
         options.port = options.advertise_port = 0;
@@ -193,6 +197,8 @@ Status ClusterStorage::join() {
     std::vector<std::string> addresses = {config_.join};
     for (const std::string& peer : config_.initial_peer)
         if (peer != config_.join) addresses.push_back(peer);
+    for (const std::string& seed : config_.seeds)
+        if (seed != config_.join && seed != transport_->address()) addresses.push_back(seed);
     const std::string ways = fmt::format("{}", fmt::join(addresses, ", "));
     log(LogLevel::kInfo, "joining the cluster through " + ways);
     net::AsioLoop loop;
@@ -217,12 +223,46 @@ void ClusterStorage::on_peer_event(const net::PeerEvent& event) {
     if (event.kind != net::PeerEvent::Kind::kRefused) return;
     if (event.refusal.reason == net::PeerRefusalReason::kDuplicateNode ||
         event.refusal.reason == net::PeerRefusalReason::kRemoved)
-        parts_.failed(Error{Errc::kAlreadyExists, event.message});
+        fail(Error{Errc::kAlreadyExists, event.message},
+             event.refusal.reason == net::PeerRefusalReason::kRemoved);
+}
+
+void ClusterStorage::fail(const Error& error, bool is_removed) {
+    const cluster::Node* const self =
+        member_ == nullptr ? nullptr : member_->state().node(config_.node_id);
+    is_removed = is_removed || (self != nullptr && self->state == cluster::NodeState::kRemoved);
+    if (is_removed && !config_.seeds.empty()) {
+        // If this process never registered, the decommission was meant for an earlier instance.
+        const bool has_served = self != nullptr && self->boot == member_->self().boot;
+        const Status recorded =
+            record_removal(config_, parts_.disk, has_served ? config_.instance_id : "");
+        if (!recorded)
+            log(LogLevel::kWarn,
+                "cannot record that this broker was removed: " + recorded.error().message);
+    }
+    parts_.failed(error);
 }
 
 // --- serving ---
 
+bool ClusterStorage::is_forming() const {
+    constexpr std::size_t kFirstVoters = 3;
+    const cluster::ClusterData& data = member_->state().data();
+    if (config_.seeds.size() < 2 || !data.topics.empty()) return false;
+    if (std::ranges::any_of(data.nodes, [](const auto& entry) {
+            return entry.second.state == cluster::NodeState::kRemoved;
+        }))
+        return false;
+    return member_->voters().size() < std::min(config_.seeds.size(), kFirstVoters);
+}
+
 std::string ClusterStorage::not_ready() const {
+    std::string reason = member_not_ready();
+    if (reason.empty() && is_forming()) return "the new cluster is waiting for its seeds to join";
+    return reason;
+}
+
+std::string ClusterStorage::member_not_ready() const {
     if (member_->controller() == cluster::kNobody)
         return "no controller is known yet; if this lasts, check that a majority of the brokers "
                "are up and reachable";
@@ -262,6 +302,7 @@ void ClusterStorage::linger(std::uint64_t until_ms, std::function<void()> done) 
 }
 
 void ClusterStorage::abandon() {
+    if (predecessor_removal_) predecessor_removal_->stop();
     if (object_store_ != nullptr) object_store_->cancel();
     broker_->close();
 }

@@ -13,6 +13,7 @@
 #include "walrus/broker/worker_pool.h"
 #include "walrus/node/cluster/member_admin.h"
 #include "walrus/node/remote/object_store_host.h"
+#include "walrus/node/seeds/predecessor_removal.h"
 #include "walrus/node/storage.h"
 
 namespace walrus::node {
@@ -41,6 +42,9 @@ public:
     std::size_t wal_count() const { return member_->wal_count(); }
     // Returns why the broker cannot serve clients yet, or "" if it can.
     std::string not_ready() const;
+    // Returns true while a new cluster waits for its seeds.  A topic that was created now would
+    // have too few replicas, and one lost disk could take the whole cluster with it.
+    bool is_forming() const;
     // Reloads the peer certificates.  kInvalidArgument: the previous ones stay in effect.
     Status renew_certificates() { return transport_->renew_tls(); }
     // Transfers this broker's leaderships, calls `handed_over` if other brokers took them, and
@@ -53,12 +57,16 @@ public:
     Status close();
 
 private:
+    // Returns the reasons of not_ready() that concern only this broker.
+    std::string member_not_ready() const;
     Status listen();
     Status check_port() const;
     Status make_member();
     Status join();
     void linger(std::uint64_t until_ms, std::function<void()> done);
     void on_peer_event(const net::PeerEvent& event);
+    // Ends the process.  With seeds, it first records whether the cluster has removed this broker.
+    void fail(const Error& error, bool is_removed);
     member::MemberOptions make_options();
 
     const StorageParts parts_;
@@ -73,6 +81,7 @@ private:
     std::unique_ptr<broker::ClusterBroker> broker_;
     std::unique_ptr<member::ClusterMember> member_;
     std::optional<MemberAdmin> admin_;
+    std::optional<PredecessorRemoval> predecessor_removal_;  // It exists only with seeds.
 };
 
 }  // namespace walrus::node

@@ -81,7 +81,7 @@ Result<std::unique_ptr<ClusterStorage>> open_storage(StorageParts parts) {
     const bool begins =
         !*identity && config.join.empty() && (is_empty || has_lone_data || *has_begun);
     // A disk with records is missed by nobody.
-    if (begins && !has_lone_data) {
+    if (begins && !has_lone_data && config.seeds.empty()) {
         const Result<bool> is_wanted = listen_for_claims(parts);
         if (!is_wanted) return is_wanted.error();
     }

@@ -117,8 +117,11 @@ std::string print_config(const ResolvedConfig& resolved) {
     std::string out;
     for (const Setting& setting : settings()) {
         const auto origin = resolved.origins.find(setting.name);
+        // The output is a valid file, and in a file this line would fix the id.
+        const bool is_comment = setting.name == "node_id" && !resolved.has_fixed_id();
         const std::string line =
-            fmt::format("{} = {}", setting.name, setting.show(resolved.config));
+            is_comment ? "# node_id is assigned through the seeds"
+                       : fmt::format("{} = {}", setting.name, setting.show(resolved.config));
         out += fmt::format("{:<40} # {}\n", line,
                            origin == resolved.origins.end() ? "default" : origin->second);
     }

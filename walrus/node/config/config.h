@@ -63,9 +63,10 @@ struct Config {
     Port client_port = 8080;
     std::string kafka_host = "127.0.0.1";
     Port kafka_port = 9092;
-    std::string kafka_advertise_host;        // "": kafka_host.
-    std::uint16_t kafka_advertise_port = 0;  // 0: the one that is listened on.
-    std::string kafka_listeners;             // kafka/listener.h
+    std::string kafka_advertise_host;                      // "": kafka_host.
+    std::uint16_t kafka_advertise_port = 0;                // 0: the one that is listened on.
+    std::string kafka_listeners;                           // kafka/listener.h
+    std::map<std::string, std::string> listener_security;  // By "LISTENER.KEY".
     std::string admin_host = "127.0.0.1";
     Port admin_port = 9090;
     std::string admin_token_file;
@@ -82,6 +83,7 @@ struct Config {
     std::string ssl_principal_mapping_rules = "DEFAULT";
     std::uint64_t connections_max_reauth_ms = 0;
     OAuthConfig oauth;
+    std::uint64_t file_check_interval_ms = 5'000;
 
     bool auto_create_topics = true;  // When a Kafka client asks for one.
     std::uint32_t default_partitions = 1;
@@ -131,6 +133,8 @@ struct Config {
     bool bootstrap = false;  // Begins one as its first member.
     std::string join;        // Address of a member: becomes one, too.
     std::vector<std::string> initial_peer;
+    std::vector<std::string> seeds;  // With seeds, the start sets join and node_id.
+    std::string instance_id;
     std::uint16_t raft_port = 6000;  // 0: any free one.
     std::string raft_host = "127.0.0.1";
     std::string raft_advertise_host;        // "": raft_host.
@@ -167,6 +171,8 @@ struct Config {
 
     bool is_ephemeral = false;  // Set by --ephemeral, which is deliberately not a setting.
 
+    // Returns true if the settings say that other brokers will connect to this one.
+    bool expects_peers() const { return bootstrap || !join.empty() || !seeds.empty(); }
     // Returns node_dir(), followed by the same subdirectory of each of the extra_data_dirs.
     std::vector<std::string> node_dirs() const;
     // <data_dir>/node_<id>
@@ -213,6 +219,9 @@ std::string variable_of(std::string_view name);  // WALRUS_NODE_ID
 struct ResolvedConfig {
     Config config;
     std::map<std::string, std::string, std::less<>> origins;  // By name; absent: default.
+
+    // Returns false if node_id comes from the data directory or from the seeds.
+    bool has_fixed_id() const { return config.seeds.empty() || origins.contains("node_id"); }
 };
 
 // What a file says.  kNotFound, kIo: it cannot be read; kInvalidArgument: it is no TOML, or a key

@@ -12,10 +12,11 @@
 #include "walrus/base/amount.h"
 #include "walrus/base/printable.h"
 #include "walrus/net/tls/tls_hello.h"
+#include "walrus/node/cluster/peer_options.h"
+#include "walrus/node/config/listener_security.h"
 #include "walrus/node/config/oauth_settings.h"
 #include "walrus/node/config/object_store_settings.h"
 #include "walrus/node/config/share_settings.h"
-#include "walrus/node/kafka/listener.h"
 
 namespace walrus::node {
 namespace {
@@ -29,6 +30,38 @@ bool is_peer_address(std::string_view text) {
     if (colon == std::string_view::npos || colon == 0) return false;
     const auto port = parse_amount(text.substr(colon + 1), AmountKind::kCount);
     return port && *port > 0 && *port <= 65'535 && text.find('/') == std::string_view::npos;
+}
+
+void check_seeds(const Config& config, std::vector<std::string>& problems) {
+    constexpr std::size_t kMaxSeeds = 64;
+    if (config.seeds.empty()) return;
+    const bool restores_alone = config.bootstrap && config.restore_from_object_store;
+    if ((config.bootstrap && !restores_alone) || !config.join.empty())
+        problems.emplace_back(
+            "seeds: cannot be combined with bootstrap, join or initial_peer; remove those "
+            "settings");
+    if (config.raft_port == 0)
+        problems.emplace_back(
+            "raft_port: must not be 0 with seeds, because the peer address identifies the broker");
+    if (config.seeds.size() > kMaxSeeds)
+        return problems.push_back(
+            fmt::format("seeds: the list has {} addresses, and the limit is {}; three are enough",
+                        config.seeds.size(), kMaxSeeds));
+    std::set<std::string> seen;
+    for (const std::string& seed : config.seeds) {
+        if (!is_peer_address(seed) || seed.find_first_of(" @;") != std::string::npos)
+            problems.push_back(
+                fmt::format("seeds: '{}': must be HOST:PORT of a broker's peer listener, such as "
+                            "10.0.0.1:6000; separate several with commas",
+                            seed));
+        else if (!seen.insert(seed).second)
+            problems.push_back(fmt::format("seeds: {} is listed twice", seed));
+    }
+    if (restores_alone && config.seeds.front() != configured_peer_address(config))
+        problems.push_back(
+            fmt::format("restore_from_object_store: only the first of the seeds ({}) may restore "
+                        "the cluster, and this broker is {}; start it without this setting",
+                        config.seeds.front(), configured_peer_address(config)));
 }
 
 void check_cluster(const Config& config, std::vector<std::string>& problems) {
@@ -45,7 +78,7 @@ void check_cluster(const Config& config, std::vector<std::string>& problems) {
                 "join: '{}': must be HOST:PORT of a broker's peer listener, such as 10.0.0.1:6000",
                 peer));
     const std::string advertised = config.advertised_raft_host();
-    const bool is_in_cluster = config.bootstrap || !config.join.empty();
+    const bool is_in_cluster = config.expects_peers();
     if (is_in_cluster && is_any_address(advertised))
         problems.push_back(
             fmt::format("raft_advertise_host: must be set to this broker's address, because other "
@@ -101,19 +134,8 @@ void check_client_login(const Config& config, std::vector<std::string>& problems
             "users_file (client_users): must be set when client_authentication (client_login) is "
             "allowed or required, unless sasl_oauthbearer_expected_issuer turns OAUTHBEARER on");
     check_oauth_settings(config, problems);
-    const auto listeners = kafka::parse_listeners(config.kafka_listeners);
-    if (!listeners) return problems.push_back(listeners.error().message);
-    for (const kafka::Listener& each : *listeners) {
-        if (each.has_tls && config.client_tls == ClientUse::kOff)
-            problems.push_back(fmt::format(
-                "kafka_listeners: listener {} uses TLS, so client_tls must be allowed or required",
-                each.name));
-        if (each.needs_login && config.client_login == ClientUse::kOff)
-            problems.push_back(
-                fmt::format("kafka_listeners: listener {} uses SASL, so client_authentication "
-                            "(client_login) must be allowed or required",
-                            each.name));
-    }
+    if (const auto listeners = configured_listeners(config); !listeners)
+        problems.push_back(listeners.error().message);
 }
 
 struct DoorSetting {
@@ -123,7 +145,7 @@ struct DoorSetting {
 };
 
 void check_doors(const Config& config, std::vector<std::string>& problems) {
-    const bool is_in_cluster = config.bootstrap || !config.join.empty();
+    const bool is_in_cluster = config.expects_peers();
     const std::array<DoorSetting, 4> doors = {
         {{"client_port", config.client_host, config.client_port.value_or(0)},
          {"kafka_port", config.kafka_host, config.kafka_port.value_or(0)},
@@ -171,6 +193,7 @@ std::vector<std::string> problems_of(const Config& config) {
     if (config.data_dir.empty()) problems.emplace_back("data_dir: must not be empty");
     check_extra_data_dirs(config, problems);
     check_cluster(config, problems);
+    check_seeds(config, problems);
     check_object_store_settings(config, problems);
     check_share_settings(config, problems);
     check_peer_tls(config, problems);

@@ -3,10 +3,12 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <fstream>
 #include <utility>
 
 #include "walrus/base/log.h"
+#include "walrus/node/config/listener_security.h"
 
 namespace walrus::node {
 
@@ -47,7 +49,8 @@ Result<std::shared_ptr<const Rules>> load_rules(const Config& config, Ineffectiv
 bool knows_clients(const Config& config) {
     return config.client_login != ClientUse::kOff ||
            (config.client_tls != ClientUse::kOff &&
-            config.client_tls_auth != net::ClientProof::kNone);
+            config.client_tls_auth != net::ClientProof::kNone) ||
+           std::ranges::any_of(valid_listeners(config), &kafka::Listener::asks_for_certificates);
 }
 
 Result<AdminAccess> load_admin_access(const Config& config, const net::ServerTls& tls) {

@@ -61,6 +61,8 @@ std::vector<Given> read_environment(std::span<const std::string> variables,
         if (std::ranges::find(kOtherVariables, name) != kOtherVariables.end()) continue;
         const std::string value = line.substr(std::min(line.size(), name.size() + 1));
         if (is_service_link(name, value)) continue;
+        // The tests use this name for a number.  With addresses, it is a typo for WALRUS_SEEDS.
+        if (name == "WALRUS_SEED" && value.find(':') == std::string::npos) continue;
         if (const auto found = std::ranges::find(known, name); found != known.end()) {
             given.push_back(
                 {names[static_cast<std::size_t>(found - known.begin())], {value}, name});

@@ -51,6 +51,7 @@ Result<ResolvedConfig> resolve_ephemeral_config(std::span<const Given> given,
     for (const auto& [name, is_set] : {std::pair("data_dir", config.data_dir != directory),
                                        {"extra_data_dirs", !config.extra_data_dirs.empty()},
                                        {"join", !config.join.empty()},
+                                       {"seeds", !config.seeds.empty()},
                                        {"initial_peer", !config.initial_peer.empty()}}) {
         if (!is_set) continue;
         return Error{Errc::kInvalidArgument,

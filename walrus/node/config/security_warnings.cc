@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "walrus/node/config/door_settings.h"
-#include "walrus/node/kafka/listener.h"
+#include "walrus/node/config/listener_security.h"
 #include "walrus/oauth/token_verifier.h"
 
 namespace walrus::node {
@@ -34,12 +34,15 @@ std::vector<std::string> ineffective_settings(const Config& config) {
     const bool asks_for_certificates = config.client_tls_auth != net::ClientProof::kNone;
     const std::string& mapping = config.ssl_principal_mapping_rules;
     std::vector<std::string> found;
-    if (asks_for_certificates && !has_tls)
+    const bool has_mtls_listener =
+        std::ranges::any_of(valid_listeners(config), &kafka::Listener::asks_for_certificates);
+    if (asks_for_certificates && !has_tls && !has_mtls_listener)
         found.emplace_back(
             "client_tls_ca and client_tls_auth have no effect while client_tls is off");
     if (!config.client_users.empty() && config.client_login == ClientUse::kOff)
         found.emplace_back("client_users has no effect while client_login is off");
-    if (!mapping.empty() && mapping != "DEFAULT" && !(has_tls && asks_for_certificates))
+    if (!mapping.empty() && mapping != "DEFAULT" && !(has_tls && asks_for_certificates) &&
+        !has_mtls_listener)
         found.emplace_back(
             "ssl_principal_mapping_rules has no effect without client certificates (client_tls, "
             "client_tls_ca)");
@@ -58,15 +61,20 @@ SecurityWarnings config_warnings(const Config& config) {
                          "regardless of client authentication and ACLs; set peer_tls_cert, "
                          "peer_tls_key and peer_tls_ca, or restrict raft_port with a firewall",
                          config.raft_host)});
-    const std::string& client_ca = config.client_tls_files.authority;
-    if (const std::string shared = net::shared_authority(config.peer_tls_ca, client_ca);
-        !shared.empty())
+    std::map<std::string, std::string> client_cas = {
+        {config.client_tls_files.authority, "client_tls_ca"}};
+    for (const kafka::Listener& listener : valid_listeners(config))
+        client_cas.emplace(listener.tls_files.authority, listener.name + ".tls_ca");
+    for (const auto& [path, setting] : client_cas) {
+        const std::string shared = net::shared_authority(config.peer_tls_ca, path);
+        if (shared.empty()) continue;
         warnings.push_back(
             {"shared_certificate_authority",
              fmt::format("peer_tls_ca ({}) also trusts the certificate authority '{}' of "
-                         "client_tls_ca ({}), so any client certificate can join the cluster as a "
+                         "{} ({}), so any client certificate can join the cluster as a "
                          "broker and bypass ACLs; use a separate CA for peers",
-                         config.peer_tls_ca, shared, client_ca)});
+                         config.peer_tls_ca, shared, setting, path)});
+    }
     if (const auto settings = ineffective_settings(config); !settings.empty())
         warnings.push_back({"ineffective_settings", fmt::format("{}", fmt::join(settings, "; "))});
     return warnings;
@@ -86,9 +94,8 @@ SecurityWarnings listener_warnings(const Config& config, const OpenPorts& ports,
         add("kafka", ports.kafka);
         add("client", ports.client);
     }
-    for (const kafka::Listener& each :
-         kafka::parse_listeners(config.kafka_listeners).value_or(std::vector<kafka::Listener>()))
-        if (!each.needs_login && !(each.has_tls && tls_authenticates))
+    for (const kafka::Listener& each : valid_listeners(config))
+        if (!each.needs_login && each.tls_auth != net::ClientProof::kRequired)
             add("kafka-" + each.name, {each.host, each.port});
     if (config.admin_token_file.empty() && !knows_clients(config)) add("admin", ports.admin);
     if (open.empty()) return {};
@@ -97,6 +104,12 @@ SecurityWarnings listener_warnings(const Config& config, const OpenPorts& ports,
                          "client_login, client_tls_auth, acl_file or admin_token_file, or restrict "
                          "them with a firewall",
                          fmt::join(open, ", "))}};
+}
+
+SecurityWarning reload_warning(const std::string& problem) {
+    return {"security_reload_failed",
+            fmt::format("the previous security files stay in effect until this is corrected: {}",
+                        problem)};
 }
 
 SecurityWarnings key_warnings(const oauth::TokenVerifier& tokens) {

@@ -33,6 +33,8 @@ SecurityWarnings listener_warnings(const Config& config, const OpenPorts& ports,
 
 // Returns the warnings about the ACLs and credentials that the broker has now.
 SecurityWarnings access_warnings(const Guard& guard);
+// Returns the warning about a changed file that was not loaded because of `problem`.
+SecurityWarning reload_warning(const std::string& problem);
 // Returns a warning for each identity provider whose keys cannot be refreshed.
 SecurityWarnings key_warnings(const oauth::TokenVerifier& tokens);
 

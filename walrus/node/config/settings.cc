@@ -8,6 +8,7 @@
 #include "walrus/base/amount.h"
 #include "walrus/node/config/config.h"
 #include "walrus/node/config/group_settings.h"
+#include "walrus/node/config/listener_security.h"
 #include "walrus/node/config/maintenance_settings.h"
 #include "walrus/node/config/oauth_settings.h"
 #include "walrus/node/config/object_store_settings.h"
@@ -175,7 +176,8 @@ std::vector<Setting> broker_settings() {
     return {
         number<&C::node_id, 1, kMaxInt32>(
             "node_id",
-            "ID of this broker. Each broker in a cluster needs its own ID (Kafka: node.id)."),
+            "ID of this broker. Each broker in a cluster needs its own ID. With seeds, leave it "
+            "unset to have one assigned (Kafka: node.id)."),
         text<&C::rack>(
             "rack", "NAME",
             "Rack or availability zone of this broker. Replicas and Raft voters are spread "
@@ -228,6 +230,7 @@ std::vector<Setting> listener_settings() {
             "Additional Kafka listeners, separated by commas. Each has the form "
             "NAME=PROTOCOL://HOST:PORT[=ADVERTISED_HOST:PORT], where PROTOCOL is PLAINTEXT, SSL, "
             "SASL_PLAINTEXT or SASL_SSL (Kafka: listeners, advertised.listeners)."),
+        listener_security_setting(),
         also_named("text_host",
                    text<&C::client_host>("client_host", "HOST",
                                          "Address that the text protocol listener binds to.")),
@@ -335,6 +338,11 @@ std::vector<Setting> authentication_settings() {
             "Rules that map the subject of a client certificate to a principal name, separated by "
             "commas. A rule is RULE:pattern/replacement/[LU] or DEFAULT, and the first matching "
             "rule applies. DEFAULT uses the whole subject (Kafka: ssl.principal.mapping.rules)."),
+        number<&C::file_check_interval_ms, 0, kDayMs>(
+            "file_check_interval_ms",
+            "Interval between checks of the certificates, the users file, the ACL file and the "
+            "admin token, in milliseconds. A changed file takes effect when two successive checks "
+            "find the same content. With 0, only SIGHUP reloads the files."),
     };
 }
 
@@ -471,9 +479,23 @@ std::vector<Setting> storage_settings() {
 
 std::vector<Setting> cluster_settings() {
     return {
+        {.name = "seeds",
+         .value_name = "HOST:PORT,...",
+         .help =
+             "Peer addresses of the brokers that form the cluster. Use the same list on every "
+             "broker. A broker with an empty data directory joins the cluster of the seeds, and "
+             "replaces a dead broker that had its peer address. A new cluster is created only when "
+             "all seeds are running and empty (Kafka: controller.quorum.bootstrap.servers).",
+         .is_list = true,
+         .set = set_comma_list<&Config::seeds>,
+         .show = show_list<&C::seeds>},
+        text<&C::instance_id>("instance_id", "TEXT",
+                              "Identifies one deployment of this broker, such as the UID of a pod. "
+                              "With seeds, a decommissioned broker joins again under a new ID when "
+                              "it starts with another instance_id."),
         on_off<&C::bootstrap>("bootstrap",
                               "Create a new cluster with this broker as its first member. A broker "
-                              "with an empty data directory also does this if join is not set. "
+                              "with an empty data directory also does this without join or seeds. "
                               "Ignored once the data directory belongs to a cluster."),
         text<&C::join>(
             "join", "HOST:PORT",
@@ -502,7 +524,8 @@ std::vector<Setting> cluster_settings() {
             "first_start_wait_ms",
             "With an empty data directory, wait this many milliseconds for an existing cluster to "
             "contact this broker before creating a new cluster. This detects a lost or unmounted "
-            "disk. Applies only if the peer, Kafka or text listener is bound to a non-loopback "
+            "disk. Applies only with seeds, or if the peer, Kafka or text listener is bound to a "
+            "non-loopback "
             "address. 0 disables the wait."),
         number<&C::broker_session_timeout_ms, 500, 600'000>(
             "broker_session_timeout_ms",

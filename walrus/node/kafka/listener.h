@@ -7,6 +7,7 @@
 #pragma once
 
 #include "walrus/broker/broker.h"
+#include "walrus/net/tls/tls_context.h"
 
 namespace walrus::node::kafka {
 
@@ -17,6 +18,12 @@ struct Listener {
     std::string host = {};
     std::uint16_t port = 0;
     std::string advertised = {};  // "host:port"
+    // config/listener_security.h sets the following fields.
+    net::TlsFiles tls_files = {};
+    net::ClientProof tls_auth = net::ClientProof::kNone;
+    std::vector<std::string> mechanisms = {};  // If it is empty, all safe mechanisms are offered.
+
+    bool asks_for_certificates() const { return tls_auth != net::ClientProof::kNone; }
 };
 
 // With commas between them.  kInvalidArgument.

@@ -32,11 +32,14 @@ std::vector<std::string> offered_mechanisms(const Admission& admission) {
     if (admission.users != nullptr) {
         for (const protocol::ScramHash hash : kMechanisms)
             names.emplace_back(protocol::mechanism_name(hash));
-        if (admission.takes_passwords) names.emplace_back("PLAIN");
+        if (admission.takes_passwords || !admission.mechanisms.empty()) names.emplace_back("PLAIN");
     }
     if (admission.tokens != nullptr &&
         (admission.takes_passwords || admission.takes_plaintext_tokens))
         names.emplace_back(oauth::kMechanism);
+    std::erase_if(names, [&listed = admission.mechanisms](const std::string& name) {
+        return !listed.empty() && std::ranges::count(listed, name) == 0;
+    });
     return names;
 }
 

@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "walrus/base/random.h"
 #include "walrus/base/result.h"
@@ -54,6 +55,8 @@ struct Admission {
     const oauth::TokenVerifier* tokens = nullptr;  // If it is null, OAUTHBEARER is off.
     bool takes_plaintext_tokens = false;
     std::uint64_t max_session_ms = 0;  // 0 means that only a token limits a session.
+    // Unless it is empty, only these are offered, and PLAIN among them needs no TLS.
+    std::vector<std::string> mechanisms = {};
 
     bool has_sasl() const { return users != nullptr || tokens != nullptr; }
 

@@ -130,7 +130,9 @@ Result<std::string> check_object_store(const Config& config) {
     objectstore::ObjectStore& store = **opened;
     const Result<std::uint32_t> generation = broker::last_generation(store);
     if (!generation) return generation.error();
-    const bool is_new = config.join.empty() && is_unused(config, env::posix_env());
+    const bool may_join =
+        !config.join.empty() || (!config.seeds.empty() && !config.restore_from_object_store);
+    const bool is_new = !may_join && is_unused(config, env::posix_env());
     if (is_new && config.restore_from_object_store) {
         const auto drill = broker::restore_cluster(store, restore_request(config, 0));
         if (!drill) return drill.error();

@@ -69,6 +69,8 @@ set(programs
   transactions_test
   walrusd_test
   watching_test
+  ../deployment/listener_security_test
+  ../deployment/seeds_test
   ../oauth/oauth_test
   ../operations/concurrent_copies_test
   ../operations/stale_broker_test
@@ -92,7 +94,7 @@ set(programs
 # These tests make the event loops work together, so scripts/check.sh also runs them with TSan.
 set(threaded_programs client_tls_test cluster_test data_directories_test event_loops_test
     fetch_sessions_test file_store_test ordering_test quota_throttling_test sick_broker_test
-    times_test transaction_rules_test watching_test share_groups_test)
+    times_test transaction_rules_test watching_test share_groups_test listener_security_test)
 # TSan does not intercept the C11 threads of librdkafka, and a walrus-cli that is built with it
 # crashes.
 set(WALRUS_E2E_CLI "$<TARGET_FILE:walrus-cli>" CACHE STRING "The walrus-cli of the e2e tests")

@@ -45,6 +45,17 @@ class Authentication(SecurityCase):
         cluster.wait_for_log("before it authenticated")
         self.cli(f"{as_user('admin')} topics list")
 
+    def test_correcting_a_broken_file_ends_the_alert(self):
+        cluster = self.start_cluster()
+        cluster[1].restart(acl_file=self.write_file("acls", "super ANONYMOUS\n"),
+                           file_check_interval_ms=200)
+        self.write_file("acls", "super ANONYMOUS\nnonsense\n")
+        self.expect_finding("^security_reload_failed")
+        self.expect_alert("WalrusSecurityReloadFailed")
+        self.write_file("acls", "super ANONYMOUS\nsuper admin\n")
+        self.expect_no_finding()
+        self.expect_no_alert("WalrusSecurityReloadFailed")
+
     def test_deleting_the_stored_password_ends_the_shadowing(self):
         cluster, admin = self.start_cluster(), as_user("admin")
         cluster.reload(client_authentication="required", users_file=self.users_file("admin"),

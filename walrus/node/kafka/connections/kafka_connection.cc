@@ -247,9 +247,9 @@ void KafkaConnection::finish_forwarded(std::uint64_t ticket, net::Reply reply,
 // --- authentication ---
 
 bool KafkaConnection::is_stranger() const {
-    const bool is_required = origin_.listener == nullptr ? service_.shared.requires_login.load()
-                                                         : origin_.listener->needs_login;
-    return is_required && !sasl_.has_logged_in() && !is_certified();
+    if (sasl_.has_logged_in()) return false;
+    if (origin_.listener != nullptr) return origin_.listener->needs_login;
+    return service_.shared.requires_login.load() && !is_certified();
 }
 
 bool KafkaConnection::has_session() {
@@ -278,16 +278,17 @@ Status KafkaConnection::begin_login(const RequestFrame& frame, Call& call) {
     const auto request = decode_request<SaslHandshakeRequest>(frame);
     if (!request) return request.error();
     Admission admission;
-    {
+    if (origin_.listener == nullptr || origin_.listener->needs_login) {
         const std::scoped_lock lock(service_.shared.mutex);
         admission = service_.shared.admission;
     }
+    if (origin_.listener != nullptr) admission.mechanisms = origin_.listener->mechanisms;
     admission.guard = service_.guard;
     admission.takes_passwords = is_encrypted();
     const SaslHandshakeResponse response =
         sasl_.begin(admission, service_.shared.parts.random, frame.version, request->mechanism);
     if (response.error == ErrorCode::kUnsupportedSaslMechanism && admission.tokens != nullptr &&
-        request->mechanism == oauth::kMechanism)
+        request->mechanism == oauth::kMechanism && admission.mechanisms.empty())
         service_.report_rejection(origin_.peer,
                                   "OAUTHBEARER requires TLS; use SASL_SSL in the client, or set "
                                   "sasl_oauthbearer_allow_plaintext");

@@ -1,0 +1,111 @@
+#include "walrus/node/seeds/seeded_start.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <csignal>
+#include <optional>
+#include <utility>
+
+#include "walrus/base/random.h"
+#include "walrus/cluster/member/joining/seed_discovery.h"
+#include "walrus/cluster/member/member_file.h"
+#include "walrus/env/posix_env.h"
+#include "walrus/node/cluster/peer_options.h"
+#include "walrus/node/seeds/stored_identity.h"
+
+namespace walrus::node {
+namespace {
+
+// Finds mistakes that would otherwise remain hidden for as long as a seed is missing.
+Status check_before_waiting(ResolvedConfig resolved) {
+    resolved.config.client_rules.clear();  // The check is stricter about ACLs than a start.
+    net::AsioLoop loop;
+    return Server::check(resolved, loop);
+}
+
+// Runs the discovery on its own loop.  Fails with kClosed after a signal.
+Result<member::SeedDecision> ask_seeds(const Config& config, const ServerEvents& events) {
+    net::AsioLoop loop;
+    SystemRandom random;
+    const auto transport = net::PeerTransport::listen(loop, random, transport_options(config));
+    if (!transport) return transport.error();
+    const member::SeedOptions options{.seeds = config.seeds,
+                                      .peer_address = (*transport)->address(),
+                                      .process = random.next() | 1U,
+                                      .quiet_ms = config.first_start_wait_ms,
+                                      .is_restoring = config.restore_from_object_store,
+                                      .needs_votes = !config.bootstrap,
+                                      .on_waiting = [&](const std::string& reason) {
+                                          log(LogLevel::kInfo, "waiting for the seeds: " + reason);
+                                          events.troubled(reason);
+                                      }};
+    Result<member::SeedDecision> decision = Error{Errc::kClosed, "stopped by a signal"};
+    const member::SeedDiscovery discovery(options, loop, **transport,
+                                          [&](Result<member::SeedDecision> result) {
+                                              decision = std::move(result);
+                                              loop.stop();
+                                          });
+    // The first process of a container ignores signals for which it has no handler.
+    loop.watch_signals({SIGTERM, SIGINT}, [&](int) { loop.stop(); });
+    loop.run();
+    return decision;
+}
+
+// Sets node_id, and sets join if the broker still has to join.
+Status choose_identity(ResolvedConfig& resolved, const ServerEvents& events) {
+    Config& config = resolved.config;
+    config.join.clear();
+    const auto stored = find_stored_identity(resolved, env::posix_env());
+    if (!stored) return stored.error();
+    const std::optional<StoredIdentity>& identity = *stored;
+    if (identity) config.node_id = identity->id;
+    if (identity && identity->joining_cluster == 0) return {};
+    WALRUS_RETURN_IF_ERROR(check_before_waiting(resolved));
+    const auto decision = ask_seeds(config, events);
+    if (!decision) return decision.error();
+    config.join = decision->controller;
+    if (identity && identity->joining_cluster == decision->cluster) return {};
+    if (identity) WALRUS_RETURN_IF_ERROR(discard_join(config, env::posix_env()));
+    if (!resolved.has_fixed_id()) config.node_id = static_cast<std::uint32_t>(decision->id);
+    // This is the directory of a former broker, from a cluster that no seed belongs to.
+    const auto former = member::read_member_file(env::posix_env(), config.cluster_dir());
+    if (!former || *former)
+        return Error{Errc::kAlreadyExists,
+                     fmt::format("cannot start as broker {}: {} belongs to a former broker; move "
+                                 "or delete that directory",
+                                 config.node_id, config.node_dir())};
+    log(LogLevel::kInfo,
+        config.join.empty()
+            ? fmt::format("no seed belongs to a cluster; creating one as broker {}", config.node_id)
+            : fmt::format("the seeds have a cluster; joining it as broker {}", config.node_id));
+    return {};
+}
+
+}  // namespace
+
+Result<std::unique_ptr<Server>> start_from_seeds(ResolvedConfig& resolved, net::AsioLoop& loop,
+                                                 const ServerEvents& events,
+                                                 const std::function<void()>& on_identity) {
+    // In each lost race, another broker has joined, and a cluster has fewer brokers than this.
+    constexpr int kMaxAttempts = 100;
+    for (int attempt = 1;; ++attempt) {
+        if (const Status chosen = choose_identity(resolved, events); !chosen) {
+            if (chosen.error().code == Errc::kClosed) return std::unique_ptr<Server>();
+            return chosen.error();
+        }
+        on_identity();
+        auto server = Server::start(resolved, loop, events);
+        if (server || resolved.config.join.empty() || attempt == kMaxAttempts) return server;
+        const bool is_taken =
+            server.error().code == Errc::kAlreadyExists && !resolved.has_fixed_id();
+        if (!is_taken && server.error().code != Errc::kTimeout) return server;
+        const auto stored = find_stored_identity(resolved, env::posix_env());
+        if (!stored || (*stored && (*stored)->joining_cluster == 0)) return server;
+        log(LogLevel::kInfo, server.error().message + "; asking the seeds again");
+        if (is_taken && *stored)
+            WALRUS_RETURN_IF_ERROR(discard_join(resolved.config, env::posix_env()));
+    }
+}
+
+}  // namespace walrus::node
