@@ -29,6 +29,7 @@
 #     headers       each public header compiles alone
 #     spec-full     all models and known bugs of the specification
 #     differential  the same random requests to Kafka and to Walrus, on one broker and on three
+#     kubernetes    the Helm chart, on an API server and as pods (needs micromamba, git history)
 #     stores        the known crash defects of public stores (needs a current Go, npm and pip)
 #     known-losses  the published data losses of Kafka, NATS and Redis (needs a current Go)
 #     scenarios, partitions, mutants, gray, gray-kafka, gray-full   the other scenario suites
@@ -49,7 +50,7 @@ rules=(layers tidy lint self-tests format)
 ci_steps=(slow faults rare-faults java object-store upgrade sanitized threads clang-tidy)
 # The scenarios come first, so that the other steps are built while they wait.
 sliced_steps=(gray gray-full gray-kafka scenarios partitions mutants known-losses stores
-    differential spec-full dev-programs dev-scripts tsan fuzz headers)
+    differential kubernetes spec-full dev-programs dev-scripts tsan fuzz headers)
 declare -A part_counts=([scenarios]=3 [dev-programs]=4 [dev-scripts]=3 [tsan]=2 [gray-kafka]=3
     [gray-full]=7 [known-losses]=2 [spec-full]=4)
 declare -A suites=(
@@ -339,6 +340,12 @@ run_step() {
         dev-programs) test_part "$1" dev ;;
         dev-scripts) install_kafka && install --with-minio && test_part "$1" dev ;;
         tsan) test_part "$1" tsan-unfiltered ;;
+        kubernetes)
+            install --with-helm && build gate walrusd walrus-cli &&
+                WALRUSD_PREVIOUS=$(prepare upgrade) WALRUSD=$PWD/build/gate/walrus/node/walrusd \
+                WALRUS_CLI=$PWD/build/gate/walrus/client/cli/walrus-cli \
+                    /usr/bin/python3 -B walrus/tests/deployment/chart_test.py
+            ;;
         differential) differential ;;
         stores)
             build gate walrus-harness && scenarios/known/stores/check_stores.py --states 450 \

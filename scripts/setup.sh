@@ -8,6 +8,7 @@
 #     --without-rust    omit Rust, which only the comparison with the original Rust Walrus needs
 #     --with-kafka      add Java, Maven and a Kafka broker to compare against
 #     --with-minio      add MinIO for the tests of object storage (needs micromamba)
+#     --with-helm       add Helm and a Kubernetes API server for the chart (needs micromamba)
 #     --with-nats       build a current NATS server for scenarios/known (needs Go 1.26)
 #     --with-packaging  add the tools of scripts/package.sh
 #     --list            print the apt packages, except Java, Maven and Rust, and install nothing
@@ -17,6 +18,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 with_kafka=false
 with_minio=false
+with_helm=false
 with_nats=false
 with_checks=true
 with_rust=true
@@ -30,6 +32,7 @@ for argument in "$@"; do
         --with-packaging) with_packaging=true ;;
         --with-kafka) with_kafka=true ;;
         --with-minio) with_minio=true ;;
+        --with-helm) with_helm=true ;;
         --with-nats) with_nats=true ;;
         --without-checks) with_checks=false ;;
         --without-rust) with_rust=false ;;
@@ -315,7 +318,20 @@ fetch_minio() {
         mkdir -p build/tools && ln -sf ../minio/bin/minio build/tools/minio
 }
 
+# Installs the programs that test the Helm chart from conda-forge into build/helm and build/tools.
+fetch_helm() {
+    [[ -x build/tools/helm ]] && return
+    echo "setup.sh: fetching Helm, kube-apiserver and etcd"
+    micromamba create --quiet --yes --prefix "$PWD/build/helm" --override-channels \
+        --channel conda-forge kubernetes-helm kubernetes-{server,client} etcd >&2 &&
+        mkdir -p build/tools && ln -sf ../helm/bin/{etcd,kube-apiserver,kubectl,helm} build/tools/
+}
+
 install_packages
+if $with_helm && ! fetch_helm; then
+    die "cannot install Helm: --with-helm needs micromamba on PATH. You can also put helm, kubectl,
+kube-apiserver and etcd into build/tools."
+fi
 if $with_minio && ! fetch_minio; then
     die "cannot install MinIO: --with-minio needs micromamba on PATH. You can also put a released
 minio into build/tools."

@@ -1,4 +1,4 @@
-# One broker for clients on this host:
+# One broker.  Clients on this host use 127.0.0.1:9092, and other services use walrus:19092.
 #   docker compose -f scripts/deploy/container/compose.yaml up -d
 services:
   walrus:
@@ -12,8 +12,10 @@ services:
       WALRUS_ADMIN_ALLOWED_HOSTS: walrus  # The name that other containers use.
       WALRUS_CLIENT_HOST: 0.0.0.0
       WALRUS_KAFKA_HOST: 0.0.0.0
-      # The address that Kafka clients use to reach the broker.
+      # The address that Kafka clients on this host use to reach the broker.
       WALRUS_KAFKA_ADVERTISE_HOST: 127.0.0.1
+      # If you require TLS or authentication, also change the protocol of this listener.
+      WALRUS_KAFKA_LISTENERS: services=PLAINTEXT://0.0.0.0:19092=walrus:19092
     ports:
       - 127.0.0.1:8080:8080
       - 127.0.0.1:9090:9090

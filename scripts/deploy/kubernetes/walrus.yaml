@@ -1,8 +1,41 @@
-# A cluster of three brokers:
+# Three brokers without TLS or authentication.  render.sh generates this file from the Helm chart.
 #   kubectl apply -f walrus.yaml && kubectl rollout status statefulset/walrus
-# First build the image (../container/Containerfile), and load it onto the Kubernetes nodes or push it
-# to your registry and change `image`.  Clients in the same namespace connect to walrus-kafka:9092.
-# To add brokers, raise `replicas` and add their names to `args`.
+# First build the image (../container/Containerfile).  Pods of all namespaces can connect to
+# walrus-kafka.NAMESPACE.svc:9092.
+# Without client_authentication and admin_token_file, any client that reaches a listener has full
+# access.  At the admin listener, that includes removing brokers from the cluster.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: walrus
+spec:
+  podSelector:
+    matchLabels: {app: walrus}
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        - namespaceSelector: {}
+      ports: [{port: 9092}]
+    - from: [{podSelector: {}}]
+      ports: [{port: 8080}]
+    - from:
+        - podSelector:
+            matchLabels: {app: walrus}
+        - podSelector:
+            matchLabels: {walrus-admin: "true"}
+          namespaceSelector: {}
+      ports: [{port: 9090}, {port: 6000}]
+---
+# With two brokers down, partitions with three replicas reject writes.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: walrus
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app: walrus}
+---
 apiVersion: v1
 kind: Service
 metadata:
@@ -28,37 +61,6 @@ spec:
   selector: {app: walrus}
   ports:
     - {name: kafka, port: 9092}
----
-# With two brokers down, partitions with three replicas reject writes.
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: walrus
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: {app: walrus}
----
-# Without client_authentication and admin_token_file, any client that reaches a listener has full
-# access.  At the admin listener, that includes removing brokers from the cluster.
-apiVersion: networking.k8s.io/v1
-kind: NetworkPolicy
-metadata:
-  name: walrus
-spec:
-  podSelector:
-    matchLabels: {app: walrus}
-  policyTypes: [Ingress]
-  ingress:
-    - from: [{podSelector: {}}]
-      ports: [{port: 9092}, {port: 8080}]
-    - from:
-        - podSelector:
-            matchLabels: {app: walrus}
-        - podSelector:
-            matchLabels: {walrus-admin: "true"}
-          namespaceSelector: {}
-      ports: [{port: 9090}, {port: 6000}]
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -109,21 +111,27 @@ spec:
         - name: walrus
           image: walrus:0.5.0
           imagePullPolicy: IfNotPresent
-          command: [/usr/libexec/walrus/walrus-member]
-          args: [walrus-0.walrus, walrus-1.walrus, walrus-2.walrus]
+          command: [walrusd]
+          args:
+            - --seeds=walrus-0.walrus:6000,walrus-1.walrus:6000,walrus-2.walrus:6000
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: POD_NAMESPACE
+              valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
+            # A new pod may use the volume of a decommissioned broker.
+            - name: WALRUS_INSTANCE_ID
+              valueFrom: {fieldRef: {fieldPath: metadata.uid}}
             # The value is empty unless Kubernetes copies the node's topology labels to its pods.
             - name: WALRUS_RACK
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
-            - {name: WALRUS_ADMIN_HOST, value: 0.0.0.0}
-            # The admin listener rejects other DNS names unless the request has credentials.
             - {name: WALRUS_ADMIN_ALLOWED_HOSTS, value: "walrus,*.walrus,*.svc,*.cluster.local"}
-            - {name: WALRUS_CLIENT_HOST, value: 0.0.0.0}
-            - {name: WALRUS_KAFKA_HOST, value: 0.0.0.0}
-            - {name: WALRUS_KAFKA_ADVERTISE_HOST, value: $(POD_NAME).walrus}
-            - {name: WALRUS_RAFT_HOST, value: 0.0.0.0}
+            - {name: WALRUS_ADMIN_HOST, value: "0.0.0.0"}
+            - {name: WALRUS_CLIENT_HOST, value: "0.0.0.0"}
+            - {name: WALRUS_KAFKA_ADVERTISE_HOST, value: "$(POD_NAME).walrus.$(POD_NAMESPACE).svc"}
+            - {name: WALRUS_KAFKA_HOST, value: "0.0.0.0"}
+            - {name: WALRUS_RAFT_ADVERTISE_HOST, value: "$(POD_NAME).walrus"}
+            - {name: WALRUS_RAFT_HOST, value: "0.0.0.0"}
           ports:
             - {name: kafka, containerPort: 9092}
             - {name: text, containerPort: 8080}
@@ -152,9 +160,11 @@ spec:
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
           resources:
-            # The broker's memory budget is half of the limit, unless WALRUS_MEMORY_BUDGET is set.
-            requests: {cpu: 500m, memory: 2Gi}
-            limits: {memory: 2Gi}
+            limits:
+              memory: 2Gi
+            requests:
+              cpu: 500m
+              memory: 2Gi
           volumeMounts:
             - {name: data, mountPath: /var/lib/walrus}
   volumeClaimTemplates:

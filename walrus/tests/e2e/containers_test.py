@@ -49,7 +49,7 @@ class Container:
     def __init__(self, name: str, address: str, arguments: list[str], environment: dict[str, str]):
         self.name, self.address, self.arguments = name, address, arguments
         self.disk = Path(tempfile.mkdtemp(prefix=f"{name}-"))
-        self.environment = {key: address if value == "0.0.0.0" else str(value)
+        self.environment = {key: str(value).replace("0.0.0.0", address)
                             for key, value in environment.items()}
         self.process: subprocess.Popen | None = None
         self.start()
@@ -58,9 +58,9 @@ class Container:
         programs = {str(Path(os.environ[name]).parent) for name in ("WALRUSD", "WALRUS_CLI")}
         environment = {**self.environment, "HOSTNAME": self.name,
                        "WALRUS_DATA_DIR": str(self.disk / "data"),
-                       "PATH": ":".join([*programs, os.environ["PATH"]])}
+                       "PATH": ":".join([*programs, str(MEMBER.parent), os.environ["PATH"]])}
         with open(self.disk / "log", "ab") as log:
-            self.process = subprocess.Popen([MEMBER, *self.arguments, "--", *SMALL], env=environment,
+            self.process = subprocess.Popen([*self.arguments, *SMALL], env=environment,
                                             stdout=log, stderr=log, preexec_fn=refuse_io_uring)
 
     def tend(self) -> None:
@@ -81,6 +81,7 @@ class Deployed:
 
     pods: list[tuple[str, list[str], dict[str, str]]] = []
     first_address = 0
+    kafka_port = 9092  # For applications in other containers.
 
     def setUp(self) -> None:
         self.containers = [Container(name, f"127.0.0.{self.first_address + number}", *more)
@@ -90,9 +91,8 @@ class Deployed:
             self.addCleanup(container.end)
 
     def cli(self, at: Container, *arguments: str, **more) -> subprocess.CompletedProcess:
-        port = at.environment.get("WALRUS_KAFKA_PORT", "9092").rpartition(":")[2]
         return subprocess.run([os.environ["WALRUS_CLI"], "--admin", f"{at.address}:9090", "--kafka",
-                               f"{at.address}:{port}", *arguments],
+                               f"{at.address}:{self.kafka_port}", *arguments],
                               capture_output=True, text=True, timeout=PATIENCE_S, **more)
 
     def until(self, what: str, condition):
@@ -129,8 +129,11 @@ class Deployed:
             lost.end()
             shutil.rmtree(lost.disk / "data")
             self.until("a new node", lambda n=new, at=other: self.nodes(at).get(n) == "live")
-            self.assertIn(f"joins as node {new}", lost.log())
-            self.until("the lost one is removed", lambda n=old, at=other: self.cli(
+            self.assertIn(f"joining it as broker {new}", lost.log())
+            self.until("the lost one is removed",
+                       lambda n=old, at=other: self.nodes(at).get(n) == "removed")
+            # Scripts that were written for earlier releases still remove it themselves.
+            self.until("a repeated removal succeeds", lambda n=old, at=other: self.cli(
                 at, "--yes", "cluster", "remove", str(n)).returncode == 0)
         read = self.until("all is read", lambda: self.cli(third, "consume", "kept", "-e").stdout)
         self.assertEqual(read, records)
@@ -154,8 +157,10 @@ def service_links(service: dict) -> dict[str, str]:
             for suffix, value in links.items()}
 
 
-def from_kubernetes() -> list[tuple[str, list[str], dict[str, str]]]:
-    documents = list(yaml.safe_load_all((DEPLOY / "kubernetes" / "walrus.yaml").read_text()))
+def from_released_manifest() -> list[tuple[str, list[str], dict[str, str]]]:
+    """The current manifest is tested by deployment/chart_test.py."""
+    manifest = Path(__file__).resolve().parents[1] / "deployment" / "manifest-3a9baba.yaml"
+    documents = list(yaml.safe_load_all(manifest.read_text()))
     (spec,) = (each["spec"] for each in documents if each["kind"] == "StatefulSet")
     (container,) = spec["template"]["spec"]["containers"]
     assert Path(container["command"][0]).name == MEMBER.name
@@ -170,37 +175,29 @@ def from_kubernetes() -> list[tuple[str, list[str], dict[str, str]]]:
         name = f"walrus-{number}"
         environment = {each["name"]: each.get("value", name).replace("$(POD_NAME)", name)
                        for each in container["env"]}
-        pods.append((name, container["args"], links | environment))
+        pods.append((name, [MEMBER.name, *container["args"], "--"], links | environment))
     return pods
 
 
 def from_compose() -> list[tuple[str, list[str], dict[str, str]]]:
     file = yaml.safe_load((DEPLOY / "container" / "compose-cluster.yaml").read_text())
-    pods = []
-    for name, service in file["services"].items():
-        program, *arguments = service["entrypoint"]
-        assert Path(program).name == MEMBER.name and service["hostname"] == name
-        # What the host's clients are told is the container's address here.
-        environment = {**service["environment"], "WALRUS_KAFKA_ADVERTISE_HOST": "0.0.0.0"}
-        pods.append((name, arguments, environment))
-    return pods
+    return [(name, ["walrusd", *service["command"]], service["environment"])
+            for name, service in file["services"].items()]
 
 
 class Kubernetes(Deployed, unittest.TestCase):
-    pods, first_address = from_kubernetes(), 10
+    pods, first_address = from_released_manifest(), 10
 
 
 class Compose(Deployed, unittest.TestCase):
-    pods, first_address = from_compose(), 20
+    pods, first_address, kafka_port = from_compose(), 20, 19092
 
 
 def hosts() -> dict[str, str]:
-    """The names of all containers, short and with their domain."""
-    found = {}
-    for kind in (Kubernetes, Compose):
-        for number, name in enumerate(kind.pods[0][1]):
-            found[f"{name} {name.partition('.')[0]}"] = f"127.0.0.{kind.first_address + number}"
-    return found
+    """Returns the address of each name by which the containers reach each other."""
+    return {name + domain: f"127.0.0.{kind.first_address + number}"
+            for kind, domain in ((Kubernetes, ".walrus"), (Compose, ""))
+            for number, (name, *_) in enumerate(kind.pods)}
 
 
 if __name__ == "__main__":

@@ -53,6 +53,8 @@ class Deploy(unittest.TestCase):
             self.assertEqual(set(re.findall(r"image: (\S+)", path.read_text())),
                              {f"walrus:{version}"}, path)
         self.assertIn(f"-t walrus:{version} ", (DEPLOY / "container" / "Containerfile").read_text())
+        chart = DEPLOY / "kubernetes" / "chart" / "Chart.yaml"
+        self.assertIn(f"\nappVersion: {version}\n", chart.read_text())
         operations = ROOT / "walrus" / "docs" / "operations"
         self.assertIn(f"-t walrus:{version} ", (operations / "kubernetes.md").read_text())
         self.assertIn(f"\n| {version} |", (operations / "rolling-upgrade.md").read_text())

@@ -1,0 +1,1 @@
+../../prometheus/walrus.rules.yml

@@ -1,0 +1,166 @@
+# A cluster of three brokers:
+#   kubectl apply -f walrus.yaml && kubectl rollout status statefulset/walrus
+# First build the image (../container/Containerfile), and load it onto the Kubernetes nodes or push it
+# to your registry and change `image`.  Clients in the same namespace connect to walrus-kafka:9092.
+# To add brokers, raise `replicas` and add their names to `args`.
+apiVersion: v1
+kind: Service
+metadata:
+  name: walrus
+  labels: {app: walrus}
+spec:
+  clusterIP: None
+  # Brokers must find each other before they are ready.
+  publishNotReadyAddresses: true
+  selector: {app: walrus}
+  ports:
+    - {name: kafka, port: 9092}
+    - {name: text, port: 8080}
+    - {name: admin, port: 9090}
+    - {name: peers, port: 6000}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: walrus-kafka
+  labels: {app: walrus}
+spec:
+  selector: {app: walrus}
+  ports:
+    - {name: kafka, port: 9092}
+---
+# With two brokers down, partitions with three replicas reject writes.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: walrus
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app: walrus}
+---
+# Without client_authentication and admin_token_file, any client that reaches a listener has full
+# access.  At the admin listener, that includes removing brokers from the cluster.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: walrus
+spec:
+  podSelector:
+    matchLabels: {app: walrus}
+  policyTypes: [Ingress]
+  ingress:
+    - from: [{podSelector: {}}]
+      ports: [{port: 9092}, {port: 8080}]
+    - from:
+        - podSelector:
+            matchLabels: {app: walrus}
+        - podSelector:
+            matchLabels: {walrus-admin: "true"}
+          namespaceSelector: {}
+      ports: [{port: 9090}, {port: 6000}]
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: walrus
+  labels: {app: walrus}
+spec:
+  serviceName: walrus
+  replicas: 3
+  # No broker becomes ready until a majority is running.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: {app: walrus}
+  template:
+    metadata:
+      labels: {app: walrus}
+      annotations:
+        prometheus.io/scrape: "true"
+        prometheus.io/port: "9090"
+    spec:
+      automountServiceAccountToken: false
+      # Otherwise the Service walrus-kafka would add WALRUS_KAFKA_PORT=tcp://... to the environment.
+      enableServiceLinks: false
+      # Allows time for `preStop`, and then for moving partition leadership to other brokers.
+      terminationGracePeriodSeconds: 420
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: {app: walrus}
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {app: walrus}
+      containers:
+        - name: walrus
+          image: walrus:0.4.0
+          imagePullPolicy: IfNotPresent
+          command: [/usr/libexec/walrus/walrus-member]
+          args: [walrus-0.walrus, walrus-1.walrus, walrus-2.walrus]
+          env:
+            - name: POD_NAME
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            # The value is empty unless Kubernetes copies the node's topology labels to its pods.
+            - name: WALRUS_RACK
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+            - {name: WALRUS_ADMIN_HOST, value: 0.0.0.0}
+            # The admin listener rejects other DNS names unless the request has credentials.
+            - {name: WALRUS_ADMIN_ALLOWED_HOSTS, value: "walrus,*.walrus,*.svc,*.cluster.local"}
+            - {name: WALRUS_CLIENT_HOST, value: 0.0.0.0}
+            - {name: WALRUS_KAFKA_HOST, value: 0.0.0.0}
+            - {name: WALRUS_KAFKA_ADVERTISE_HOST, value: $(POD_NAME).walrus}
+            - {name: WALRUS_RAFT_HOST, value: 0.0.0.0}
+          ports:
+            - {name: kafka, containerPort: 9092}
+            - {name: text, containerPort: 8080}
+            - {name: admin, containerPort: 9090}
+            - {name: peers, containerPort: 6000}
+          # Recovery can take long, and the broker must not be restarted during it.
+          startupProbe:
+            httpGet: {path: /livez, port: admin}
+            periodSeconds: 5
+            failureThreshold: 720
+          livenessProbe:
+            httpGet: {path: /livez, port: admin}
+            timeoutSeconds: 10
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {path: /readyz, port: admin}
+            periodSeconds: 5
+            timeoutSeconds: 5
+          # The previously restarted broker can be ready before its replicas have caught up.
+          lifecycle:
+            preStop:
+              exec:
+                command: [walrus-cli, --timeout, 5m, cluster, may-stop, --wait]
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          resources:
+            # The broker's memory budget is half of the limit, unless WALRUS_MEMORY_BUDGET is set.
+            requests: {cpu: 500m, memory: 2Gi}
+            limits: {memory: 2Gi}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/walrus}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: {storage: 20Gi}
