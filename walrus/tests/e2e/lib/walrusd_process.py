@@ -116,6 +116,9 @@ class Walrusd:
     def send_signal(self, number: int) -> None:
         assert self.process
         self.process.send_signal(number)
+        if number == signal.SIGSTOP and self.process.returncode is None:
+            # The other threads keep running until one thread has taken the signal.
+            os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
 
     def wait(self) -> int:
         """Waits until the server exits and returns its exit code."""
