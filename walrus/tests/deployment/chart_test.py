@@ -246,8 +246,10 @@ class Operation(unittest.TestCase):
         container = released["spec"]["template"]["spec"]["containers"][0]
         spec = copy.deepcopy(self.spec)
         secured = spec["containers"][0]
+        flags = [flag for flag in secured["args"]
+                 if not flag.startswith(("--seeds", "--listener-security"))]
         secured |= {"command": container["command"], "env": secured["env"] + container["env"],
-                    "args": [*container["args"], "--", *secured["args"][1:]]}
+                    "args": [*container["args"], "--", *flags]}
         (self.root / "walrus-member").write_text(output_of(
             "git", "show", "3a9baba:scripts/deploy/container/walrus-member", cwd=HERE))
         (self.root / "walrus-member").chmod(0o755)
