@@ -40,6 +40,7 @@ struct OAuthConfig {
     std::string token_file;
     std::string subject_claim = "sub";
     std::string scope_claim = "scope";
+    std::string audience_claim = "aud";
     std::string principal_prefix;
     std::uint32_t clock_skew_seconds = 30;
     std::uint64_t refresh_ms = 3'600'000;
