@@ -18,7 +18,7 @@ walrus_room(compare_kafka
           broker_roles.cc request_steps.cc connection_check.cc
           kafka_download.cc kafka_streams.cc run_topics.cc server_certificate.cc
           properties/client_properties.cc properties/java_properties.cc
-          properties/properties_file.cc properties/key_store.cc properties/config_providers.cc
+          properties/properties_file.cc properties/config_providers.cc
           properties/property_limits.cc properties/tls_settings.cc
           streams/group_consumer.cc
           streams/partition_offsets.cc streams/topic_handles.cc
@@ -32,11 +32,11 @@ walrus_room(compare_kafka
   DEPS         walrus::base walrus::harness_driver walrus::harness_launch
   PRIVATE_DEPS fmt::fmt nlohmann_json::nlohmann_json walrus::harness_metrics
                walrus::client OpenSSL::Crypto OpenSSL::SSL walrus::httplib PkgConfig::rdkafka
-               walrus::protocol walrus::records
+               walrus::net walrus::protocol walrus::records
   LABEL        system
   TESTS        kafka_broker_test.cc kafka_driver_test.cc
                request_steps_test.cc properties/client_properties_test.cc
-  TEST_DEPS    walrus::harness_metrics PkgConfig::rdkafka
+  TEST_DEPS    walrus::harness_metrics walrus::net PkgConfig::rdkafka
 )
 # Where scripts/setup.sh --with-kafka puts the broker, and the server of this build.
 set(kafka_libs ${PROJECT_SOURCE_DIR}/build/kafka/libs)

@@ -7,10 +7,10 @@
 #include <string>
 
 #include "compare/kafka/kafka_options.h"
-#include "compare/kafka/properties/key_store.h"
 #include "compare/kafka/rdkafka_handle.h"
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/scratch_directory.h"
+#include "walrus/net/tls/key_store.h"
 
 namespace walrus::compare {
 namespace {
@@ -177,8 +177,8 @@ TEST_F(ConfigProviders, SettingsThatAWorkerAcceptsAreNotResolved) {
 }
 
 TEST(Truststore, ADamagedStoreIsAnError) {
-    EXPECT_FALSE(trusted_certificates("not a store", ""));
-    EXPECT_FALSE(trusted_certificates("\xfe\xed\xfe\xed" + std::string(40, '\xff'), ""));
+    EXPECT_FALSE(net::trusted_certificates("not a store", ""));
+    EXPECT_FALSE(net::trusted_certificates("\xfe\xed\xfe\xed" + std::string(40, '\xff'), ""));
 }
 
 }  // namespace

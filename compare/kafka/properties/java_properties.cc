@@ -9,12 +9,12 @@
 #include <optional>
 #include <utility>
 
-#include "compare/kafka/properties/key_store.h"
 #include "compare/kafka/properties/properties_file.h"
 #include "compare/kafka/properties/property_limits.h"
 #include "compare/kafka/properties/tls_settings.h"
 #include "harness/driver/file_descriptor.h"
 #include "walrus/base/text.h"
+#include "walrus/net/tls/key_store.h"
 
 namespace walrus::compare {
 namespace {
@@ -120,29 +120,6 @@ Status reject_security_plugins(const Settings& properties) {
     return {};
 }
 
-// Returns the options of a JAAS entry: LoginModule required name="value" name='value';
-Settings jaas_options(std::string_view entry) {
-    constexpr std::string_view kSpace = " \t\r\n";
-    Settings options;
-    for (std::size_t equals = entry.find('='); equals != std::string_view::npos;
-         equals = entry.find('=')) {
-        std::string_view name = entry.substr(0, equals);
-        name = name.substr(0, name.find_last_not_of(kSpace) + 1);
-        name.remove_prefix(name.find_last_of(kSpace) + 1);
-        entry.remove_prefix(std::min(entry.size(), entry.find_first_not_of(kSpace, equals + 1)));
-        const bool is_quoted = entry.starts_with('"') || entry.starts_with('\'');
-        const std::string_view ends = is_quoted ? entry.substr(0, 1) : " \t\r\n;";
-        std::string& value = options[std::string(name)];
-        std::size_t at = is_quoted ? 1 : 0;
-        for (; at < entry.size() && ends.find(entry[at]) == std::string_view::npos; ++at) {
-            if (entry[at] == '\\' && at + 1 < entry.size()) ++at;
-            value += entry[at];
-        }
-        entry.remove_prefix(std::min(entry.size(), at + 1));
-    }
-    return options;
-}
-
 void translate_oauth_login(const Settings& options, Settings& properties) {
     constexpr std::string_view kExtension = "extension_";
     std::vector<std::string> extensions;
@@ -161,7 +138,8 @@ void translate_oauth_login(const Settings& options, Settings& properties) {
 Status translate_login(Settings& properties) {
     const auto entry = take_property(properties, "sasl.jaas.config");
     if (!entry) return {};
-    Settings options = jaas_options(*entry);
+    Settings options;
+    for (const auto& [name, value] : protocol::jaas_options(*entry)) options[name] = value;
     if (entry->find("OAuthBearerLoginModule") != std::string::npos &&
         properties.contains("sasl.oauthbearer.token.endpoint.url")) {
         translate_oauth_login(options, properties);
@@ -208,7 +186,7 @@ Status translate_truststore(Settings& properties) {
     const Result<std::string> content =
         path ? harness::read_whole_file(*path) : with_pem_line_breaks(*text);
     const auto trusted =
-        content ? trusted_certificates(*content, password.value_or("")) : content.error();
+        content ? net::trusted_certificates(*content, password.value_or("")) : content.error();
     if (!trusted) {
         return Error{Errc::kInvalidArgument, fmt::format("{}: {}",
                                                          path ? "ssl.truststore.location " + *path
@@ -226,7 +204,7 @@ Status translate_keystore(Settings& properties, std::vector<std::string>& ignore
     const std::string password = take_property(properties, "ssl.keystore.password").value_or("");
     if (!path) return {};
     const auto content = harness::read_whole_file(*path);
-    if (content && store_format(*content) == StoreFormat::kPem) {
+    if (content && net::store_format(*content) == net::StoreFormat::kPem) {
         properties["ssl.certificate.location"] = *path;
         properties["ssl.key.location"] = *path;
         return {};
@@ -234,7 +212,7 @@ Status translate_keystore(Settings& properties, std::vector<std::string>& ignore
     const std::string key_password =
         take_property(properties, "ssl.key.password").value_or(password);
     const auto identity =
-        content ? client_identity(*content, password, key_password) : content.error();
+        content ? net::client_identity(*content, password, key_password) : content.error();
     if (!identity) {
         return Error{Errc::kInvalidArgument,
                      fmt::format("ssl.keystore.location {}: {}", *path, identity.error().message)};

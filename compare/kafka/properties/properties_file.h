@@ -7,8 +7,13 @@
 #include <vector>
 
 #include "harness/driver/driver.h"
+#include "walrus/protocol/properties_text.h"
 
 namespace walrus::compare {
+
+using protocol::lower_case_property;
+using protocol::split_property_list;
+using protocol::trim_property;
 
 enum class PropertySyntax { kDetect, kJava };
 
@@ -26,9 +31,5 @@ Result<harness::Settings> parse_properties(std::string_view text, const std::str
 std::string property_value(const harness::Settings& properties, const std::string& name);
 // Removes a property, and returns its value.
 std::optional<std::string> take_property(harness::Settings& properties, std::string_view name);
-// Returns the items of a comma-separated list, without surrounding white space.
-std::vector<std::string> split_property_list(std::string_view value);
-std::string_view trim_property(std::string_view text);
-std::string lower_case_property(std::string value);
 
 }  // namespace walrus::compare

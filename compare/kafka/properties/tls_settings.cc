@@ -6,8 +6,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "compare/kafka/properties/openssl_objects.h"
 #include "compare/kafka/properties/properties_file.h"
+#include "walrus/net/tls/openssl_objects.h"
 
 namespace walrus::compare {
 namespace {
@@ -59,7 +59,7 @@ bool apply_tls_settings(const TlsSettings& tls, SSL_CTX* context) {
     if (tls.accepts_partial_chain) {
         X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
     }
-    const std::vector<X509Pointer> chain = read_pem_certificates(tls.chain_pem);
+    const std::vector<net::X509Pointer> chain = net::read_pem_certificates(tls.chain_pem);
     // Newer versions of librdkafka have already added the issuers.
     if (!chain.empty()) SSL_CTX_ctrl(context, SSL_CTRL_CHAIN, 0, nullptr);
     for (std::size_t i = 1; i < chain.size(); ++i) {
@@ -93,7 +93,7 @@ Result<TlsSettings> take_tls_settings(harness::Settings& properties) {
     }
     tls.accepts_partial_chain = take_property(properties, kPartialChainProperty) == "true";
     const std::string chain = property_value(properties, "ssl.certificate.pem");
-    if (!chain.empty() && read_pem_certificates(chain).size() > 1) tls.chain_pem = chain;
+    if (!chain.empty() && net::read_pem_certificates(chain).size() > 1) tls.chain_pem = chain;
     return tls;
 }
 

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-namespace walrus::compare {
+namespace walrus::net {
 
 template <auto Free>
 struct OpenSslFree {
@@ -34,4 +34,4 @@ inline std::vector<X509Pointer> read_pem_certificates(std::string_view pem) {
     return certificates;
 }
 
-}  // namespace walrus::compare
+}  // namespace walrus::net

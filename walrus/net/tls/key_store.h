@@ -1,4 +1,4 @@
-// Reads the Java client's key stores and truststores, and converts them to PEM for librdkafka.
+// Reads Java's key stores and truststores, and converts them to PEM.
 #pragma once
 
 #include <string>
@@ -6,7 +6,7 @@
 
 #include "walrus/base/result.h"
 
-namespace walrus::compare {
+namespace walrus::net {
 
 enum class StoreFormat { kPem, kJks, kPkcs12 };
 
@@ -33,4 +33,4 @@ struct ClientIdentity {
 Result<ClientIdentity> client_identity(std::string_view content, const std::string& store_password,
                                        const std::string& key_password);
 
-}  // namespace walrus::compare
+}  // namespace walrus::net

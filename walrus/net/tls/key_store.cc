@@ -1,4 +1,4 @@
-#include "compare/kafka/properties/key_store.h"
+#include "walrus/net/tls/key_store.h"
 
 #include <dlfcn.h>
 #include <openssl/pkcs12.h>
@@ -10,9 +10,9 @@
 #include <filesystem>
 #include <vector>
 
-#include "compare/kafka/properties/openssl_objects.h"
+#include "walrus/net/tls/openssl_objects.h"
 
-namespace walrus::compare {
+namespace walrus::net {
 namespace {
 
 using PrivateKeyPointer = OpenSslPointer<EVP_PKEY, EVP_PKEY_free>;
@@ -275,4 +275,4 @@ Result<ClientIdentity> client_identity(std::string_view content, const std::stri
     return ClientIdentity{written_text(write_key), certificates_pem(store->chain)};
 }
 
-}  // namespace walrus::compare
+}  // namespace walrus::net
