@@ -18,6 +18,7 @@ walrus_room(cluster_member
           joining/voter_changes.cc operations/decommissioner.cc operations/evacuation.cc
           operations/removal_checks.cc operations/unclean_sealer.cc
           disks/reserve_file.cc disks/space_monitor.cc joining/seed_discovery.cc
+          joining/seed_registry.cc
   DEPS    walrus::base walrus::cluster_segments walrus::env walrus::net walrus::net_peers
           walrus::raft walrus::raft_storage
           walrus::cluster_store walrus::wal

@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "walrus/cluster/member/joining/seed_registry.h"
+
 namespace walrus::member {
 namespace {
 
@@ -64,11 +66,29 @@ void SeedDiscovery::begin_round() {
     timer_ = 0;
     ++rounds_;
     responses_.clear();
-    for (const std::string& seed : options_.seeds)
-        ask(seed, preferred_id(), [this, seed](const Response& response) {
-            responses_.emplace(seed, response);
-            if (responses_.size() == options_.seeds.size()) end_round();
-        });
+    asked_.clear();
+    registered_.clear();
+    for (const std::string& seed : options_.seeds) ask_in_round(seed);
+}
+
+void SeedDiscovery::ask_in_round(const std::string& address) {
+    if (!asked_.insert(address).second) return;
+    ask(address, preferred_id(), [this, address](const Response& response) {
+        if (response && is_registry_response(*response)) {
+            for (const auto& [position, broker] : response->peers) {
+                if (position == 0) continue;
+                registered_.insert(broker);
+                ask_in_round(broker);
+            }
+        }
+        responses_.emplace(address, response);
+        if (responses_.size() == asked_.size()) end_round();
+    });
+}
+
+const std::string& SeedDiscovery::founder() const {
+    const JoinAnswer& lowest = *responses_.at(options_.seeds.front());
+    return is_registry_response(lowest) ? lowest.peers.at(1) : options_.seeds.front();
 }
 
 void SeedDiscovery::end_round() {
@@ -84,10 +104,11 @@ void SeedDiscovery::end_round() {
         if (response->cluster == options_.process) own_seed_ = seed;
     }
     const bool is_stable = std::exchange(previous_voters_, voters) == voters;
-    if (!members.empty()) {
+    // A registry that has lost its disk needs this time to hear from the members again.
+    if (!members.empty() || (!is_stable && !registered_.empty()))
         quiet_until_ms_ = loop_.now_ms() + options_.quiet_ms;
+    if (!members.empty())
         return find_id(members[rounds_ % members.size()], preferred_id(), kMaxSeedRedirects);
-    }
     if (loop_.now_ms() < claimed_until_ms_)
         return wait(
             "no seed is a reachable member, but a running cluster expects one of its brokers at "
@@ -95,9 +116,9 @@ void SeedDiscovery::end_round() {
     if (options_.needs_votes) {
         if (const std::string missing = missing_votes(); !missing.empty())
             return wait("a new cluster requires the consent of every seed: " + missing);
-        if (own_seed_ != options_.seeds.front())
-            return wait(fmt::format("all seeds are empty, so {} will create the cluster",
-                                    options_.seeds.front()));
+        if (own_seed_ != founder())
+            return wait(
+                fmt::format("all seeds are empty, so {} will create the cluster", founder()));
     }
     if (is_stable && loop_.now_ms() >= quiet_until_ms_)
         return finish(SeedDecision{.id = preferred_id()});
@@ -119,13 +140,14 @@ JoinAnswer SeedDiscovery::vote_at(const std::string& seed) const {
 std::string SeedDiscovery::missing_votes() const {
     std::vector<std::string> missing;
     for (const auto& [seed, response] : responses_) {
+        if (response && is_registry_response(*response)) continue;
         std::string reason;
         if (!response)
             reason = response.error().message;
         else if (response->code == Errc::kAlreadyExists)
             reason = "it is restoring a cluster, or a running cluster expects a broker there";
         else if (response->code == Errc::kBusy && !options_.is_restoring &&
-                 own_seed_ == options_.seeds.front())
+                 (own_seed_ == options_.seeds.front() || !registered_.empty()))
             reason =
                 "it has restore_from_object_store, and this broker does not; set it on all seeds "
                 "or on none";
@@ -139,6 +161,7 @@ std::string SeedDiscovery::missing_votes() const {
 }
 
 cluster::NodeId SeedDiscovery::preferred_id() const {
+    if (options_.preferred_id != cluster::kNobody) return options_.preferred_id;
     const auto position =
         std::ranges::find(options_.seeds, own_seed_.empty() ? options_.peer_address : own_seed_);
     return static_cast<cluster::NodeId>(position - options_.seeds.begin()) + 1;
@@ -170,6 +193,7 @@ void SeedDiscovery::wait(const std::string& reason) {
 }
 
 void SeedDiscovery::finish(Result<SeedDecision> decision) {
+    if (decision) decision->registered_brokers = registered_.size();
     transport_.set_handlers({});
     std::exchange(done_, nullptr)(std::move(decision));
 }

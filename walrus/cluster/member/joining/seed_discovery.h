@@ -9,12 +9,16 @@
 // A vote is a JoinAnswer of the kind kNotNow.  `cluster` is a random number that identifies the
 // process, `peers` has its sorted seeds from key 1 on, and key 0 has the seed at which it found
 // itself.  The code kAlreadyExists makes it a veto, and kBusy allows only a restored cluster.
+//
+// A seed can also be a registry (seed_registry.h).  The brokers that it lists must vote too.  If it
+// has the lowest address, the first broker in its list creates the cluster.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -33,6 +37,7 @@ struct SeedOptions {
     std::uint64_t quiet_ms = 0;
     bool is_restoring = false;  // A cluster that this broker creates is restored from a checkpoint.
     bool needs_votes = true;    // An operator can waive them by declaring the cluster lost.
+    cluster::NodeId preferred_id = cluster::kNobody;  // By default, the position among the seeds.
     // Is called whenever the reason for waiting changes.
     std::function<void(const std::string&)> on_waiting = [](const std::string&) {};
 };
@@ -40,8 +45,9 @@ struct SeedOptions {
 struct SeedDecision {
     // The id is not reserved.  If another broker takes it first, the join is rejected.
     cluster::NodeId id = cluster::kNobody;
-    std::string controller = {};  // The address to join.  If it is empty, create a cluster.
-    std::uint64_t cluster = 0;    // The cluster to join.
+    std::string controller = {};         // The address to join.  If it is empty, create a cluster.
+    std::uint64_t cluster = 0;           // The cluster to join.
+    std::size_t registered_brokers = 0;  // The number of brokers that registries have listed.
 };
 
 // Used on the loop.  It owns the handlers of the transport, which must outlive it.
@@ -63,6 +69,10 @@ private:
              std::function<void(const Response&)> done);
     // Asks all seeds.
     void begin_round();
+    // Asks `address` once in this round, and also the brokers that it lists.
+    void ask_in_round(const std::string& address);
+    // Returns the address of the only broker that may create a cluster.  All seeds must have voted.
+    const std::string& founder() const;
     // Acts on the responses of all seeds.
     void end_round();
     // Returns the vote of a broker that found itself at `seed`.
@@ -85,7 +95,9 @@ private:
     const std::shared_ptr<bool> is_alive_ = std::make_shared<bool>(true);
     net::TimerId timer_ = 0;
     std::uint64_t rounds_ = 0;
-    std::map<std::string, Response> responses_;   // By seed, in this round.
+    std::map<std::string, Response> responses_;  // By seed, in this round.
+    std::set<std::string> asked_;                // In this round.
+    std::set<std::string> registered_;  // The brokers that registries listed in this round.
     std::vector<std::uint64_t> previous_voters_;  // The processes of the round before.
     std::string own_seed_;                        // The seed that responded with our own vote.
     std::uint64_t quiet_until_ms_ = 0;

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "walrus/cluster/member/joining/seed_registry.h"
 #include "walrus/cluster/member/test_members.h"
 #include "walrus/testing/seed.h"
 
@@ -132,6 +133,59 @@ TEST_F(SeedDiscoveryTest, ABrokerThatNeedsNoVotesKeepsOthersFromCreatingACluster
     search(3);
     EXPECT_FALSE(decides(search(1)));
     EXPECT_TRUE(restoring.creates());
+}
+
+// The seeds are the registries node8 and node9.
+class SeedRegistryTest : public SeedDiscoveryTest {
+public:
+    struct Registry {
+        testing::SimEnv disk;
+        std::unique_ptr<net::Transport> transport;
+        std::unique_ptr<SeedRegistry> running;
+    };
+
+    SeedRegistryTest() { options.seeds = {"node8", "node9"}; }
+
+    void restart_registry(cluster::NodeId host) {
+        Registry& registry = registries[host];
+        registry.running.reset();
+        registry.transport.reset();
+        registry.transport = members.network().attach(host, TestMembers::address_of(host));
+        registry.running =
+            SeedRegistry::open(registry.disk, "/data", *registry.transport, ++options.process)
+                .value();
+    }
+
+    std::map<cluster::NodeId, Registry> registries;
+};
+
+TEST_F(SeedRegistryTest, OnlyTheFirstRegisteredBrokerCreatesAClusterAndOnlyWithAllRegistries) {
+    restart_registry(8);
+    options.preferred_id = 42;
+    const Search& first = search(2);
+    EXPECT_FALSE(decides(first));
+    const Search& second = search(1);
+    restart_registry(9);
+    ASSERT_TRUE(decides(first));
+    EXPECT_TRUE(first.creates());
+    EXPECT_EQ(first.decision->value().id, 42U);
+    EXPECT_EQ(first.decision->value().registered_brokers, 2U);
+    EXPECT_FALSE(decides(second));
+    searches.erase(2);
+    ASSERT_TRUE(members.make_cluster({2}));
+    ASSERT_TRUE(decides(second));
+    EXPECT_EQ(second.decision->value().controller, "node2");
+}
+
+TEST_F(SeedRegistryTest, OneRegistryThatRemembersASilentBrokerPreventsANewCluster) {
+    for (const cluster::NodeId host : {8U, 9U}) restart_registry(host);
+    ASSERT_TRUE(decides(search(2)));
+    searches.erase(2);
+    registries.erase(8);
+    for (const cluster::NodeId host : {8U, 9U}) restart_registry(host);
+    const Search& other = search(1);
+    EXPECT_FALSE(decides(other));
+    EXPECT_NE(other.reason.find("node2"), std::string::npos) << other.reason;
 }
 
 // Hosts restart with empty disks and lose their links at random.  In half of the runs, one seed
