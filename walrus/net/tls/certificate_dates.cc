@@ -6,9 +6,14 @@
 #include <ctime>
 #include <memory>
 
+#include "walrus/net/tls/store_files.h"
+
 namespace walrus::net {
 
-std::string_view validity_problem(std::string_view pem, std::int64_t now_s) {
+std::string_view validity_problem(std::string_view content, std::int64_t now_s,
+                                  const std::optional<StorePasswords>& passwords) {
+    const std::string pem =
+        passwords ? key_store_pem(content, *passwords).value_or("") : std::string(content);
     const std::unique_ptr<BIO, decltype(&BIO_free)> input(
         BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())), &BIO_free);
     const std::unique_ptr<X509, decltype(&X509_free)> certificate(

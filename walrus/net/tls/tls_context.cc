@@ -15,6 +15,7 @@
 #include "walrus/base/assert.h"
 #include "walrus/base/log.h"
 #include "walrus/net/tls/distinguished_name.h"
+#include "walrus/net/tls/store_files.h"
 #include "walrus/net/tls/tls_stream.h"
 
 namespace walrus::net {
@@ -53,7 +54,7 @@ const char* who_refuses(TlsRole role) {
     return "brokers will reject it";
 }
 
-using Certificate = std::unique_ptr<X509, void (*)(X509*)>;
+using Certificate = X509Pointer;
 
 std::vector<Certificate> read_certificates(const std::string& path) {
     std::vector<Certificate> certificates;
@@ -62,7 +63,7 @@ std::vector<Certificate> read_certificates(const std::string& path) {
     while (file != nullptr) {
         X509* const next = PEM_read_bio_X509_AUX(file.get(), nullptr, &no_password, &was_asked);
         if (next == nullptr) break;
-        certificates.emplace_back(next, &X509_free);
+        certificates.emplace_back(next);
     }
     return certificates;
 }
@@ -74,10 +75,15 @@ void trust_intermediate_authorities(ssl_ctx_st* context) {
 }
 
 // A client can send any chain, so it is enough that one CA has a trusted key or was signed by one.
-std::string shared_authority(const std::string& trusted, const std::string& issuing) {
+std::string shared_authority(const std::string& trusted, const std::string& issuing,
+                             const std::optional<StorePasswords>& issuing_passwords) {
+    const Result<std::vector<Certificate>> candidates =
+        issuing_passwords ? read_truststore(issuing, *issuing_passwords)
+                          : read_certificates(issuing);
+    if (!candidates) return "";
     const std::vector<Certificate> anchors = read_certificates(trusted);
     std::string subject;
-    for (const Certificate& candidate : read_certificates(issuing)) {
+    for (const Certificate& candidate : *candidates) {
         const bool is_trusted = std::ranges::any_of(anchors, [&](const Certificate& anchor) {
             EVP_PKEY* const key = X509_get0_pubkey(anchor.get());
             return EVP_PKEY_eq(key, X509_get0_pubkey(candidate.get())) == 1 ||
@@ -116,7 +122,7 @@ Result<std::shared_ptr<const TlsContext>> TlsContext::load(std::string name, Tls
                                                            ClientProof proof) {
     const std::shared_ptr<TlsContext> made(new TlsContext(std::move(name), role, proof));
     ERR_clear_error();
-    WALRUS_RETURN_IF_ERROR(made->trust(files.authority));
+    WALRUS_RETURN_IF_ERROR(made->trust(files));
     const bool may_show_none = role == TlsRole::kClient;
     if (may_show_none && files.certificate.empty() && files.key.empty())
         return std::shared_ptr<const TlsContext>(made);
@@ -133,12 +139,17 @@ Error TlsContext::unusable(std::string_view what, const std::string& path,
     return {Errc::kInvalidArgument, fmt::format("{}: {} {}: {}", name_, what, path, cause)};
 }
 
-Status TlsContext::trust(const std::string& authority) {
+Status TlsContext::trust(const TlsFiles& files) {
+    const std::string& authority = files.authority;
     SSL_CTX* const context = context_.get();
     if (role_ == TlsRole::kServer && proof_ == ClientProof::kNone) return {};
     if (role_ == TlsRole::kClient && authority.empty()) {
         SSL_CTX_set_default_verify_paths(context);
         return {};
+    }
+    if (files.passwords) {
+        const Status used = use_truststore(context, authority, *files.passwords);
+        return used ? used : unusable("truststore", authority, used.error().message);
     }
     if (SSL_CTX_load_verify_file(context, authority.c_str()) != 1)
         return unusable("certificate authority", authority, openssl_cause());
@@ -151,6 +162,10 @@ Status TlsContext::trust(const std::string& authority) {
 
 Status TlsContext::show(const TlsFiles& files) {
     SSL_CTX* const context = context_.get();
+    if (files.passwords) {
+        const Status used = use_key_store(context, files);
+        return used ? used : unusable("key store", files.key, used.error().message);
+    }
     if (SSL_CTX_use_certificate_chain_file(context, files.certificate.c_str()) != 1)
         return unusable("certificate", files.certificate, openssl_cause());
     bool was_asked = false;

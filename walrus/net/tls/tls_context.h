@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "walrus/base/result.h"
@@ -11,12 +12,21 @@ struct ssl_ctx_st;  // OpenSSL's SSL_CTX.
 
 namespace walrus::net {
 
+// Kafka's ssl.keystore.password, ssl.key.password and ssl.truststore.password.
+struct StorePasswords {
+    std::string key_store = {};
+    std::string key = {};
+    std::string truststore = {};
+};
+
 // Files in PEM form.
 struct TlsFiles {
     std::string certificate =
         {};                      // What is shown, and behind it those that lead to the authority's.
     std::string key = {};        // Of the certificate; without a password.
     std::string authority = {};  // Whoever shows a certificate of these is trusted.
+    // If it is set, the files may also be JKS or PKCS #12 stores, and the key may be encrypted.
+    std::optional<StorePasswords> passwords = {};
 
     bool empty() const { return certificate.empty() && key.empty() && authority.empty(); }
 };
@@ -55,7 +65,7 @@ private:
     };
 
     TlsContext(std::string name, TlsRole role, ClientProof proof);
-    Status trust(const std::string& authority);
+    Status trust(const TlsFiles& files);
     Status show(const TlsFiles& files);
     Status check_own_certificate(const TlsFiles& files) const;
     Status check_chain(const TlsFiles& files) const;
@@ -74,6 +84,7 @@ void trust_intermediate_authorities(ssl_ctx_st* context);
 // Returns the subject of a CA in the file `issuing` whose certificates are also accepted by a
 // server that trusts the file `trusted`.  That is the case if both files have the same CA, or if
 // the CA descends from a trusted one.  Returns "" if there is none, or a file cannot be read.
-std::string shared_authority(const std::string& trusted, const std::string& issuing);
+std::string shared_authority(const std::string& trusted, const std::string& issuing,
+                             const std::optional<StorePasswords>& issuing_passwords = {});
 
 }  // namespace walrus::net
