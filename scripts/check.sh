@@ -29,7 +29,7 @@
 #     headers       each public header compiles alone
 #     spec-full     all models and known bugs of the specification
 #     differential  the same random requests to Kafka and to Walrus, on one broker and on three
-#     kubernetes    the Helm chart, on an API server and as pods (needs micromamba, git history)
+#     kubernetes    the Helm chart, and Kafka's Compose files (needs micromamba, git history)
 #     stores        the known crash defects of public stores (needs a current Go, npm and pip)
 #     known-losses  the published data losses of Kafka, NATS and Redis (needs a current Go)
 #     scenarios, partitions, mutants, gray, gray-kafka, gray-full   the other scenario suites
@@ -342,6 +342,9 @@ run_step() {
         tsan) test_part "$1" tsan-unfiltered ;;
         kubernetes)
             install --with-helm && build gate walrusd walrus-cli &&
+                WALRUSD=$PWD/build/gate/walrus/node/walrusd \
+                WALRUS_CLI=$PWD/build/gate/walrus/client/cli/walrus-cli \
+                    /usr/bin/python3 -B walrus/tests/deployment/kafka_compose_test.py &&
                 WALRUSD_PREVIOUS=$(prepare upgrade) WALRUSD=$PWD/build/gate/walrus/node/walrusd \
                 WALRUS_CLI=$PWD/build/gate/walrus/client/cli/walrus-cli \
                     /usr/bin/python3 -B walrus/tests/deployment/chart_test.py

@@ -30,6 +30,9 @@ walrus_room(node
           config/share_settings.cc admin/backup_endpoints.cc
           cluster/space_check.cc config/file_watcher.cc config/listener_security.cc reloader.cc
           seeds/predecessor_removal.cc seeds/seeded_start.cc seeds/stored_identity.cc
+          properties/endpoints.cc properties/jaas.cc properties/membership.cc
+          properties/property_map.cc properties/property_table.cc properties/security.cc
+          properties/sources.cc properties/translation.cc
   DEPS    walrus::base walrus::broker walrus::env walrus::net walrus::node_access walrus::node_kafka
           walrus::node_text walrus::protocol walrus::records walrus::wal
   PRIVATE_DEPS fmt::fmt nlohmann_json::nlohmann_json tomlplusplus::tomlplusplus
@@ -39,7 +42,7 @@ walrus_room(node
           admin/allowed_hosts_test.cc admin/exposition_test.cc admin/http_framer_test.cc
           cluster/upgrade/adoption_test.cc cluster/stop_check_test.cc
           memory/memory_limit_test.cc memory/memory_plan_test.cc admin/http_message_test.cc
-          config/file_watcher_test.cc
+          config/file_watcher_test.cc properties/sources_test.cc
   TEST_DEPS walrus::testing
 )
 

@@ -39,6 +39,7 @@
 #include "walrus/node/disk_facts.h"
 #include "walrus/node/exhausted_resources.h"
 #include "walrus/node/log_output.h"
+#include "walrus/node/properties/sources.h"
 #include "walrus/node/reloader.h"
 #include "walrus/node/remote/object_store_host.h"
 #include "walrus/node/seeds/seeded_start.h"
@@ -80,6 +81,8 @@ Examples:
     walrusd --client-authentication required --users-file users.txt --acl-file acls.txt
   Keep records for one day by default:
     walrusd --topic-default retention.ms=86400000
+  Start with the configuration of a Kafka broker in KRaft mode:
+    walrusd --config server.properties
   Validate a configuration file, or show the effective configuration:
     walrusd --config walrus.toml --check-config
     WALRUS_CLIENT_PORT=0 walrusd --print-config
@@ -89,6 +92,7 @@ Configuration:
   configuration file (node_id). Flags override the environment, which overrides the file.
   If a flag lists two names, both work in all three places, and --print-config shows the older one.
   BYTES and MS values accept a unit, such as 64MiB or 10s. Turn a switch off with --NAME=false.
+  A new broker also takes the KAFKA_* variables of Kafka's container images.
 
 Signals:
   SIGTERM or SIGINT starts a graceful shutdown. A second signal stops the broker immediately.
@@ -177,10 +181,10 @@ std::optional<int> parse_arguments(int argc, char** argv, Arguments& arguments) 
     app.allow_extras();
     app.set_version_flag("--version", fmt::format("walrusd {} ({})", kVersion, build_commit()));
     app.get_formatter()->column_width(kHelpIndent);
-    app.add_option(
-           "--config", arguments.config_file,
-           wrapped("Configuration file in TOML format. Without this flag, walrusd reads the file "
-                   "named by WALRUS_CONFIG, or /etc/walrus/walrus.toml if it exists."))
+    app.add_option("--config", arguments.config_file,
+                   wrapped("Configuration file in TOML format, or Kafka's server.properties. "
+                           "Without this flag, walrusd reads the file named by WALRUS_CONFIG, or "
+                           "/etc/walrus/walrus.toml if it exists."))
         ->type_name("FILE");
     app.add_flag("--check-config", arguments.check_config,
                  wrapped("Validate the configuration, test the object store, and exit with 0 if "
@@ -242,7 +246,6 @@ std::string config_file_of(const Arguments& arguments) {
 enum class Reading { kFirst, kAgain };
 
 Result<ResolvedConfig> load_config(const Arguments& arguments, Reading reading) {
-    std::vector<Given> given;
     if (const std::string& file = arguments.config_file; !file.empty()) {
         // A pipe of the shell's, <(...), is empty by now.
         std::error_code ignored;
@@ -252,15 +255,15 @@ Result<ResolvedConfig> load_config(const Arguments& arguments, Reading reading) 
                 Errc::kUnsupported,
                 fmt::format("cannot reload configuration file {} because it is not a regular file",
                             file)};
-        auto from_file = read_config_file(file);
-        if (!from_file) return from_file.error();
-        given = *std::move(from_file);
     }
     std::vector<std::string> warnings;
-    for (Given& one : read_environment(environment(), warnings)) given.push_back(std::move(one));
+    auto combined = properties::combine_sources(
+        {arguments.config_file, environment(), arguments.flags, arguments.ephemeral},
+        properties::this_host(), warnings);
     if (reading == Reading::kFirst)
         for (const std::string& warning : warnings) complain(0, "warning: " + warning);
-    given.insert(given.end(), arguments.flags.begin(), arguments.flags.end());
+    if (!combined) return combined.error();
+    std::vector<Given>& given = combined->given;
     // A node begins a cluster once.  Its file may have been told since whom to join if it is lost.
     if (reading == Reading::kAgain)
         std::erase_if(given, [](const Given& one) {
@@ -269,7 +272,7 @@ Result<ResolvedConfig> load_config(const Arguments& arguments, Reading reading) 
         });
     auto resolved = arguments.temporary
                         ? resolve_ephemeral_config(given, arguments.temporary->path())
-                        : resolve_config(given);
+                        : resolve_config(given, combined->imported);
     if (resolved) resolved->config.aws_environment = aws_environment(environment());
     return resolved;
 }
@@ -500,6 +503,15 @@ int check_config(const ResolvedConfig& config, const Arguments& arguments) {
     return kClean;
 }
 
+int serve_as_registry(const Config& config) {
+    const Status status = run_seed_registry(config, [] {
+        tell_ready({});
+        if (const char* const manager = std::getenv("NOTIFY_SOCKET"))
+            notify_service_manager(manager, "READY=1");
+    });
+    return status ? kClean : fail(status.error());
+}
+
 int main_of(int argc, char** argv) {
     ignore_stray_signals();
     explain_exhausted_resources<kRuntime>();
@@ -526,6 +538,9 @@ int main_of(int argc, char** argv) {
     auto sink = make_log_sink(for_log, system_clock());
     if (!sink) return complain(kIo, sink.error().to_string());
     set_log_sink(*std::move(sink));
+    if (const Status recorded = properties::record_use_of_variables(resolved->config); !recorded)
+        return fail(recorded.error());
+    if (resolved->config.imported.is_seed_registry) return serve_as_registry(resolved->config);
     return Running(arguments, *resolved).run();
 }
 

@@ -2,10 +2,12 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "walrus/base/clock.h"
 #include "walrus/net/tls/certificate_dates.h"
+#include "walrus/node/cluster/peer_options.h"
 #include "walrus/node/config/door_settings.h"
 #include "walrus/node/config/listener_security.h"
 #include "walrus/node/config/reload.h"
@@ -32,11 +34,13 @@ std::vector<std::string> peer_certificate_paths(const Config& config) {
 // A stale Secret would otherwise replace a valid certificate on all brokers at once.
 Status check_certificate_dates(const Config& config, const std::string& path,
                                const std::string& content) {
-    bool is_presented = path == config.peer_tls_cert || path == config.client_tls_files.certificate;
+    std::vector<net::TlsFiles> presented = {peer_tls_files(config), config.client_tls_files};
     for (const kafka::Listener& listener : valid_listeners(config))
-        is_presented = is_presented || path == listener.tls_files.certificate;
+        presented.push_back(listener.tls_files);
+    const auto files = std::ranges::find(presented, path, &net::TlsFiles::certificate);
+    if (files == presented.end()) return {};
     const auto now_s = static_cast<std::int64_t>(system_clock().wall_ms() / 1000);
-    const std::string_view problem = is_presented ? net::validity_problem(content, now_s) : "";
+    const std::string_view problem = net::validity_problem(content, now_s, files->passwords);
     if (problem.empty()) return {};
     return Error{Errc::kInvalidArgument, fmt::format("certificate {} {}", path, problem)};
 }

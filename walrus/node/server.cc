@@ -232,6 +232,7 @@ Status NodeServer::open_kafka_doors(net::ServerOptions options) {
         options.tls = *std::move(tls);
         const auto port = open_kafka_door(options, &each);
         if (!port) return port.error();
+        if (ports_.kafka.port == 0) ports_.kafka = *port;
     }
     return {};
 }
@@ -392,7 +393,9 @@ StorageParts NodeServer::storage_parts() {
                              ports_.client.port};
         parts.text_address = found.text();
     }
-    if (ports_.kafka.port != 0) {
+    if (!config_.kafka_port && !listeners_.empty()) {
+        parts.kafka_address = listeners_.front().advertised;
+    } else if (ports_.kafka.port != 0) {
         parts.kafka_port =
             config_.kafka_advertise_port != 0 ? config_.kafka_advertise_port : ports_.kafka.port;
         parts.kafka_address = OpenPort{config_.advertised_kafka_host(), parts.kafka_port}.text();

@@ -153,7 +153,7 @@ bool Caller::may(Operation operation, Resource resource, std::string_view name) 
         if (!rule->allows) return false;
         is_allowed = true;
     }
-    return is_allowed;
+    return is_allowed || guard_.rules()->is_unprotected(resource, name);
 }
 
 bool Caller::asks(Operation operation, Resource resource, std::string_view name) const {
@@ -174,7 +174,7 @@ bool Caller::may_through_cluster(Operation operation, std::string_view topic) co
 
 // Of what a rule allows he may do all or nothing, unless another one denies a part of it.
 bool Caller::may_somewhere(Operation operation, Resource resource) const {
-    if (guard_.rules() == nullptr) return true;
+    if (guard_.rules() == nullptr || guard_.rules()->is_unprotected(resource, "")) return true;
     return std::ranges::any_of(concerning(), [&](const Rule* rule) {
         return rule->allows && rule->is_about(operation, resource, rule->name) &&
                may(operation, resource, rule->name);

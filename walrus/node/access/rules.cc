@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <sstream>
 #include <utility>
 
 #include "walrus/broker/topics/topic_config_table.h"
@@ -147,6 +148,36 @@ std::shared_ptr<const Rules> Rules::with(const std::vector<Rule>& more) const {
     const auto all = std::make_shared<Rules>(*this);
     all->rules_.insert(all->rules_.end(), more.begin(), more.end());
     return all;
+}
+
+Result<std::shared_ptr<const Rules>> Rules::with_settings(const std::string& super_users,
+                                                          bool allows_without_acl) const {
+    constexpr std::string_view kUserType = "User:";
+    const auto all = std::make_shared<Rules>(*this);
+    all->allows_without_acl_ = allows_without_acl;
+    std::istringstream list(super_users);
+    for (std::string entry; std::getline(list >> std::ws, entry, ';');) {
+        entry.erase(entry.find_last_not_of(" \t\r\n") + 1);
+        if (entry.empty()) continue;
+        // In Kafka, User:* is not a wildcard here.
+        if (!entry.starts_with(kUserType) || entry == kUserType || entry == "User:*")
+            return Error{Errc::kInvalidArgument,
+                         fmt::format("super_users (super.users): '{}' must be User:NAME; separate "
+                                     "several with semicolons",
+                                     entry)};
+        Rule rule{.allows = true, .operations = *parse_operation("all"), .is_super = true};
+        rule.set_principal(entry.substr(kUserType.size()));
+        all->rules_.push_back(std::move(rule));
+    }
+    return std::shared_ptr<const Rules>(all);
+}
+
+bool Rules::is_unprotected(Resource resource, std::string_view name) const {
+    return allows_without_acl_ && std::ranges::none_of(rules_, [&](const Rule& rule) {
+               if (!rule.on) return !rule.is_super;
+               return *rule.on == resource &&
+                      (rule.is_prefix ? name.starts_with(rule.name) : name == rule.name);
+           });
 }
 
 bool Rule::has_all_operations() const {

@@ -92,8 +92,15 @@ public:
     const std::vector<std::string>& problems() const { return problems_; }
     // These and more.
     std::shared_ptr<const Rules> with(const std::vector<Rule>& more) const;
+    // Returns these ACLs with Kafka's super.users and allow.everyone.if.no.acl.found.  Fails with
+    // kInvalidArgument if a super user is not of the form User:NAME.
+    Result<std::shared_ptr<const Rules>> with_settings(const std::string& super_users,
+                                                       bool allows_without_acl) const;
+    // Returns true if every client may use the resource, because no ACL matches it.
+    bool is_unprotected(Resource resource, std::string_view name) const;
 
 private:
+    bool allows_without_acl_ = false;
     std::vector<Rule> rules_;
     std::vector<std::string> problems_;
 };

@@ -94,6 +94,9 @@ Status ClusterStorage::open() {
     if (!config_.seeds.empty())
         predecessor_removal_.emplace(parts_.loop, *member_,
                                      [this] { return member_not_ready().empty(); });
+    if (std::ranges::count(config_.seeds, transport_->address()) == 0)
+        registry_refresh_.emplace(parts_.loop, *transport_, config_.seeds,
+                                  member::JoinQuestion{.peer_address = transport_->address()});
     if (object_store_ == nullptr && !member_->state().data().objects.empty())
         log(LogLevel::kWarn,
             "the cluster has records in an object store, but this broker was started without "
@@ -248,12 +251,14 @@ void ClusterStorage::fail(const Error& error, bool is_removed) {
 bool ClusterStorage::is_forming() const {
     constexpr std::size_t kFirstVoters = 3;
     const cluster::ClusterData& data = member_->state().data();
-    if (config_.seeds.size() < 2 || !data.topics.empty()) return false;
+    const std::size_t expected =
+        config_.imported.first_brokers != 0 ? config_.imported.first_brokers : config_.seeds.size();
+    if (expected < 2 || !data.topics.empty()) return false;
     if (std::ranges::any_of(data.nodes, [](const auto& entry) {
             return entry.second.state == cluster::NodeState::kRemoved;
         }))
         return false;
-    return member_->voters().size() < std::min(config_.seeds.size(), kFirstVoters);
+    return member_->voters().size() < std::min(expected, kFirstVoters);
 }
 
 std::string ClusterStorage::not_ready() const {
@@ -303,6 +308,7 @@ void ClusterStorage::linger(std::uint64_t until_ms, std::function<void()> done) 
 
 void ClusterStorage::abandon() {
     if (predecessor_removal_) predecessor_removal_->stop();
+    registry_refresh_.reset();
     if (object_store_ != nullptr) object_store_->cancel();
     broker_->close();
 }

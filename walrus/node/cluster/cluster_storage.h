@@ -11,6 +11,7 @@
 #include "walrus/base/result.h"
 #include "walrus/broker/cluster_broker.h"
 #include "walrus/broker/worker_pool.h"
+#include "walrus/cluster/member/joining/seed_registry.h"
 #include "walrus/node/cluster/member_admin.h"
 #include "walrus/node/remote/object_store_host.h"
 #include "walrus/node/seeds/predecessor_removal.h"
@@ -82,6 +83,7 @@ private:
     std::unique_ptr<member::ClusterMember> member_;
     std::optional<MemberAdmin> admin_;
     std::optional<PredecessorRemoval> predecessor_removal_;  // It exists only with seeds.
+    std::optional<member::RegistryRefresh> registry_refresh_;
 };
 
 }  // namespace walrus::node

@@ -17,7 +17,8 @@ constexpr std::uint64_t kFrameSlackBytes = 1 << 20;
 net::PeerTlsFiles peer_tls_files(const Config& config) {
     return {.certificate = config.peer_tls_cert,
             .key = config.peer_tls_key,
-            .authority = config.peer_tls_ca};
+            .authority = config.peer_tls_ca,
+            .passwords = config.imported.peer_passwords};
 }
 
 net::PeerTransportOptions transport_options(const Config& config) {

@@ -78,8 +78,10 @@ std::string variable_of(std::string_view name) {
     return variable;
 }
 
-Result<ResolvedConfig> resolve_config(std::span<const Given> given) {
+Result<ResolvedConfig> resolve_config(std::span<const Given> given,
+                                      const ImportedConfig& imported) {
     ResolvedConfig resolved;
+    resolved.config.imported = imported;
     std::vector<std::string> problems;
     for (const Given& one : given) {
         const Setting* setting = find_setting(one.name);

@@ -54,6 +54,20 @@ struct OAuthConfig {
     bool operator==(const OAuthConfig&) const = default;
 };
 
+// The parts of a Kafka configuration that are not settings.  They are never shown.
+struct ImportedConfig {
+    // If it is set, SCRAM and PLAIN need no users file.  It has the passwords, by user.
+    std::optional<std::map<std::string, std::string>> users = {};
+    // These listeners check PLAIN only against their own users from JAAS.
+    std::map<std::string, std::map<std::string, std::string>> plain_users = {};
+    std::map<std::string, net::StorePasswords> listener_passwords = {};
+    std::optional<net::StorePasswords> peer_passwords = {};
+    std::uint32_t preferred_node_id = 0;  // A new broker with seeds takes this id if it is unused.
+    std::size_t first_brokers = 0;  // Unless it is 0, a new cluster waits for these, not for seeds.
+    bool is_seed_registry = false;  // The process takes the place of a dedicated controller.
+    bool uses_variables = false;    // KAFKA_* variables are in effect without a properties file.
+};
+
 struct Config {
     std::uint32_t node_id = 1;
     std::string data_dir = "./data";
@@ -81,6 +95,8 @@ struct Config {
     ClientUse client_login = ClientUse::kOff;
     std::string client_users;  // These two: files.
     std::string client_rules;  // "": clients may do everything.
+    std::string super_users;
+    bool allow_everyone_if_no_acl_found = false;
     std::string ssl_principal_mapping_rules = "DEFAULT";
     std::uint64_t connections_max_reauth_ms = 0;
     OAuthConfig oauth;
@@ -171,7 +187,12 @@ struct Config {
     objectstore::Environment aws_environment;  // It is not a setting, and is never shown.
 
     bool is_ephemeral = false;  // Set by --ephemeral, which is deliberately not a setting.
+    ImportedConfig imported;
 
+    bool has_password_users() const { return !client_users.empty() || imported.users.has_value(); }
+    bool has_authorization() const {
+        return !client_rules.empty() || !super_users.empty() || allow_everyone_if_no_acl_found;
+    }
     // Returns true if the settings say that other brokers will connect to this one.
     bool expects_peers() const { return bootstrap || !join.empty() || !seeds.empty(); }
     // Returns node_dir(), followed by the same subdirectory of each of the extra_data_dirs.
@@ -228,6 +249,12 @@ struct ResolvedConfig {
 // What a file says.  kNotFound, kIo: it cannot be read; kInvalidArgument: it is no TOML, or a key
 // is unknown; the message has a line for each problem.
 Result<std::vector<Given>> read_config_file(const std::string& path);
+// These are the two steps of read_config_file().
+Result<std::string> read_config_text(const std::string& path);
+Result<std::vector<Given>> parse_config_file(const std::string& path, const std::string& text);
+
+// Returns true for a variable that a kubelet creates for a Service, or Docker for a link.
+bool is_service_link(std::string_view name, std::string_view value);
 
 // Returns the settings among the "NAME=value" lines of an environment.  Ignores unknown variables
 // and the service links of Kubernetes and Docker.  Adds a warning for each likely typo.
@@ -235,7 +262,8 @@ std::vector<Given> read_environment(std::span<const std::string> variables,
                                     std::vector<std::string>& warnings);
 
 // Applies `given` in order.  kInvalidArgument, kUnsupported: a line for each problem.
-Result<ResolvedConfig> resolve_config(std::span<const Given> given);
+Result<ResolvedConfig> resolve_config(std::span<const Given> given,
+                                      const ImportedConfig& imported = {});
 
 // The whole configuration as a TOML file, with the origin of each value.
 std::string print_config(const ResolvedConfig& resolved);

@@ -128,7 +128,7 @@ void check_client_tls(const Config& config, std::vector<std::string>& problems) 
 }
 
 void check_client_login(const Config& config, std::vector<std::string>& problems) {
-    if (config.client_login != ClientUse::kOff && config.client_users.empty() &&
+    if (config.client_login != ClientUse::kOff && !config.has_password_users() &&
         !config.oauth.is_enabled())
         problems.emplace_back(
             "users_file (client_users): must be set when client_authentication (client_login) is "
@@ -160,7 +160,8 @@ void check_doors(const Config& config, std::vector<std::string>& problems) {
                     fmt::format("{}, {}: both are {}; each listener needs its own port",
                                 doors[i].name, doors[j].name, doors[i].port));
         }
-    if (!config.client_port && !config.kafka_port)
+    if (!config.client_port && !config.kafka_port && config.kafka_listeners.empty() &&
+        !config.imported.is_seed_registry)
         problems.emplace_back(
             "client_port, kafka_port: both are off; enable at least one client listener");
     const std::string advertised = config.advertised_kafka_host();

@@ -57,8 +57,10 @@ std::optional<std::vector<std::string>> values_of(const toml::node& node, bool i
     return values;
 }
 
+}  // namespace
+
 // A stream may be one of the shell's, <(...): only its end tells how long it is.
-Result<std::string> read_text(const std::string& path) {
+Result<std::string> read_config_text(const std::string& path) {
     constexpr std::size_t kMostBytes = 1 << 20;
     std::error_code ignored;  // Opening it says more.
     if (std::filesystem::is_directory(path, ignored))
@@ -83,14 +85,16 @@ Result<std::string> read_text(const std::string& path) {
     return text;
 }
 
-}  // namespace
-
 Result<std::vector<Given>> read_config_file(const std::string& path) {
-    const auto text = read_text(path);
+    const auto text = read_config_text(path);
     if (!text) return text.error();
+    return parse_config_file(path, *text);
+}
+
+Result<std::vector<Given>> parse_config_file(const std::string& path, const std::string& text) {
     toml::table table;
     try {
-        table = toml::parse(*text, path);
+        table = toml::parse(text, path);
     } catch (const toml::parse_error& error) {
         return Error{
             Errc::kInvalidArgument,

@@ -28,16 +28,23 @@ Result<kafka::Admission> load_admission(const Config& config, const oauth::Token
                                .tokens = config.oauth.is_enabled() ? &tokens : nullptr,
                                .takes_plaintext_tokens = config.oauth.allows_plaintext,
                                .max_session_ms = config.connections_max_reauth_ms};
-    if (config.client_users.empty()) return admission;
-    auto users = kafka::Users::load(config.client_users, random);
+    if (!config.has_password_users()) return admission;
+    auto users = config.client_users.empty()
+                     ? kafka::Users::from_passwords(*config.imported.users, random)
+                     : kafka::Users::load(config.client_users, random);
     if (!users) return users.error();
+    for (const auto& [listener, passwords] : config.imported.plain_users)
+        admission.plain_users[listener] = kafka::Users::from_passwords(passwords, random);
     admission.users = *std::move(users);
     return admission;
 }
 
 Result<std::shared_ptr<const Rules>> load_rules(const Config& config, IneffectiveAcls policy) {
-    if (config.client_rules.empty()) return std::shared_ptr<const Rules>();
-    auto rules = Rules::load(config.client_rules);
+    if (!config.has_authorization()) return std::shared_ptr<const Rules>();
+    auto rules =
+        config.client_rules.empty() ? Rules::parse("", "") : Rules::load(config.client_rules);
+    if (rules)
+        rules = (*rules)->with_settings(config.super_users, config.allow_everyone_if_no_acl_found);
     if (!rules || (*rules)->problems().empty()) return rules;
     const std::vector<std::string>& problems = (*rules)->problems();
     if (policy == IneffectiveAcls::kReject)
@@ -57,7 +64,7 @@ Result<AdminAccess> load_admin_access(const Config& config, const net::ServerTls
     AdminAccess access{.tls = tls.context,
                        .is_tls_only = config.admin_tls_only,
                        .knows_clients = knows_clients(config),
-                       .has_rules = !config.client_rules.empty()};
+                       .has_rules = config.has_authorization()};
     auto mapper = PrincipalMapper::parse(config.ssl_principal_mapping_rules);
     if (!mapper) return mapper.error();
     access.mapper = *std::move(mapper);
@@ -81,6 +88,11 @@ void keep_door_settings(const Config& from, Config& to) {
     to.client_login = from.client_login;
     to.client_users = from.client_users;
     to.client_rules = from.client_rules;
+    to.super_users = from.super_users;
+    to.allow_everyone_if_no_acl_found = from.allow_everyone_if_no_acl_found;
+    to.imported.plain_users = from.imported.plain_users;
+    to.imported.users = from.imported.users;
+    to.imported.listener_passwords = from.imported.listener_passwords;
     to.ssl_principal_mapping_rules = from.ssl_principal_mapping_rules;
     to.connections_max_reauth_ms = from.connections_max_reauth_ms;
     to.oauth = from.oauth;

@@ -15,23 +15,6 @@ constexpr std::array<std::string_view, 10> kOtherVariables = {
     "WALRUS_ADDR",         "WALRUS_ADMIN", "WALRUS_ADMIN_TOKEN", "WALRUS_CONFIG",  "WALRUS_KAFKA",
     "WALRUS_INSTANCE_KEY", "WALRUS_QUIET", "WALRUS_TLS_CERT",    "WALRUS_TLS_KEY", "WALRUS_TLS_CA"};
 
-// Returns true for a variable that a kubelet creates for a Service, or Docker for a linked
-// container.  A Service named walrus-kafka yields WALRUS_KAFKA_PORT=tcp://10.96.0.12:9092,
-// WALRUS_KAFKA_SERVICE_HOST, WALRUS_KAFKA_SERVICE_PORT_KAFKA, WALRUS_KAFKA_PORT_9092_TCP_ADDR and
-// more.  Only NAME_PORT can also be the name of a setting, and its value tells the two apart.
-bool is_service_link(std::string_view name, std::string_view value) {
-    const auto has = [name](std::string_view part) {
-        return name.find(part) != std::string_view::npos;
-    };
-    if (name.ends_with("_PORT") && (value.starts_with("tcp://") || value.starts_with("udp://") ||
-                                    value.starts_with("sctp://")))
-        return true;
-    if (name.ends_with("_SERVICE_HOST") || has("_SERVICE_PORT")) return true;
-    if (has("_PORT_") && (has("_TCP") || has("_UDP") || has("_SCTP"))) return true;
-    if (name.ends_with("_CLAIM_NAME")) return false;
-    return has("_ENV_") || (name.ends_with("_NAME") && value.starts_with('/'));  // Docker only.
-}
-
 // If both names of a setting are set, keeps the standard name.  This is not an error because a
 // container image may set the released name, which its user cannot unset.
 void prefer_standard_names(std::vector<Given>& given, std::vector<std::string>& warnings) {
@@ -48,6 +31,22 @@ void prefer_standard_names(std::vector<Given>& given, std::vector<std::string>& 
 }
 
 }  // namespace
+
+// A Service named walrus-kafka yields WALRUS_KAFKA_PORT=tcp://10.96.0.12:9092,
+// WALRUS_KAFKA_SERVICE_HOST, WALRUS_KAFKA_SERVICE_PORT_KAFKA, WALRUS_KAFKA_PORT_9092_TCP_ADDR and
+// more.  Only NAME_PORT can also be the name of a setting, and its value tells the two apart.
+bool is_service_link(std::string_view name, std::string_view value) {
+    const auto has = [name](std::string_view part) {
+        return name.find(part) != std::string_view::npos;
+    };
+    if (name.ends_with("_PORT") && (value.starts_with("tcp://") || value.starts_with("udp://") ||
+                                    value.starts_with("sctp://")))
+        return true;
+    if (name.ends_with("_SERVICE_HOST") || has("_SERVICE_PORT")) return true;
+    if (has("_PORT_") && (has("_TCP") || has("_UDP") || has("_SCTP"))) return true;
+    if (name.ends_with("_CLAIM_NAME")) return false;
+    return has("_ENV_") || (name.ends_with("_NAME") && value.starts_with('/'));  // Docker only.
+}
 
 std::vector<Given> read_environment(std::span<const std::string> variables,
                                     std::vector<std::string>& warnings) {

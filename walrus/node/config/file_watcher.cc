@@ -53,7 +53,9 @@ WatchedFile read_watched_file(const std::string& path) {
 
 // A part of an ACL file or of a token can be valid, and can allow more than the whole.
 bool looks_truncated(const std::string& content, const std::string& former) {
-    if (content.ends_with('\n')) return false;
+    const bool is_key_store =
+        content.find('\0') != std::string::npos && former.find('\0') != std::string::npos;
+    if (content.ends_with('\n') || is_key_store) return false;
     const bool is_another_token =
         former.find('\n') == content.size() && former.size() == content.size() + 1;
     return !is_another_token && (former.ends_with('\n') || former.starts_with(content));

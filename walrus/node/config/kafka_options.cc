@@ -7,6 +7,7 @@
 
 #include "walrus/broker/topics/topic_config_table.h"
 #include "walrus/node/config/group_settings.h"
+#include "walrus/node/config/listener_security.h"
 #include "walrus/node/config/share_settings.h"
 
 namespace walrus::node {
@@ -32,10 +33,12 @@ void add_topic_defaults(const Config& config, std::vector<broker::ConfigEntry>& 
 }  // namespace
 
 kafka::KafkaOptions kafka_options(const Config& config, const std::string& address) {
-    const bool has_tls = config.client_tls == ClientUse::kRequired;
+    kafka::Listener first{.has_tls = config.client_tls == ClientUse::kRequired,
+                          .needs_login = config.client_login == ClientUse::kRequired};
+    if (const auto named = valid_listeners(config); !config.kafka_port && !named.empty())
+        first = named.front();
     const std::string protocol =
-        std::string(config.client_login == ClientUse::kRequired ? "SASL_" : "") +
-        (has_tls ? "SSL" : "PLAINTEXT");
+        std::string(first.needs_login ? "SASL_" : "") + (first.has_tls ? "SSL" : "PLAINTEXT");
     kafka::KafkaOptions options;
     options.auto_create_topics = config.auto_create_topics;
     options.default_partitions = config.default_partitions;

@@ -49,7 +49,7 @@ std::string set_mechanisms(const Config& config, kafka::Listener& listener, std:
     listener.mechanisms = split_words(names);
     for (const std::string& name : listener.mechanisms) {
         if (name == "PLAIN" || name == "SCRAM-SHA-256" || name == "SCRAM-SHA-512") {
-            if (config.client_users.empty()) return name + " requires users_file";
+            if (!config.has_password_users()) return name + " requires users_file";
         } else if (name != "OAUTHBEARER") {
             return fmt::format("'{}' is not PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER",
                                name);
@@ -125,6 +125,9 @@ Result<std::vector<kafka::Listener>> configured_listeners(const Config& config) 
         if (!listener.has_tls) continue;
         listener.tls_files = config.client_tls_files;
         listener.tls_auth = config.client_tls_auth;
+        if (const auto& passwords = config.imported.listener_passwords;
+            passwords.contains(listener.name))
+            listener.tls_files.passwords = passwords.at(listener.name);
     }
     for (const auto& [name, value] : config.listener_security) {
         const std::size_t dot = name.find('.');

@@ -22,7 +22,8 @@ bool is_loopback_host(const std::string& host) {
 }
 
 bool allows_everything_to_anonymous(const Rules* acls) {
-    return acls == nullptr || std::ranges::any_of(acls->all(), [](const Rule& rule) {
+    return acls == nullptr || acls->is_unprotected(Resource::kCluster, "") ||
+           std::ranges::any_of(acls->all(), [](const Rule& rule) {
                return rule.allows && !rule.on && rule.host.empty() && rule.has_all_operations() &&
                       (rule.who == "*" || rule.who == kAnonymous);
            });
@@ -63,10 +64,13 @@ SecurityWarnings config_warnings(const Config& config) {
                          config.raft_host)});
     std::map<std::string, std::string> client_cas = {
         {config.client_tls_files.authority, "client_tls_ca"}};
-    for (const kafka::Listener& listener : valid_listeners(config))
+    std::map<std::string, std::optional<net::StorePasswords>> passwords;
+    for (const kafka::Listener& listener : valid_listeners(config)) {
         client_cas.emplace(listener.tls_files.authority, listener.name + ".tls_ca");
+        passwords[listener.tls_files.authority] = listener.tls_files.passwords;
+    }
     for (const auto& [path, setting] : client_cas) {
-        const std::string shared = net::shared_authority(config.peer_tls_ca, path);
+        const std::string shared = net::shared_authority(config.peer_tls_ca, path, passwords[path]);
         if (shared.empty()) continue;
         warnings.push_back(
             {"shared_certificate_authority",
@@ -91,7 +95,7 @@ SecurityWarnings listener_warnings(const Config& config, const OpenPorts& ports,
     const bool tls_authenticates = config.client_tls_auth == net::ClientProof::kRequired;
     if (config.client_login != ClientUse::kRequired &&
         !(config.client_tls == ClientUse::kRequired && tls_authenticates)) {
-        add("kafka", ports.kafka);
+        if (config.kafka_port) add("kafka", ports.kafka);
         add("client", ports.client);
     }
     for (const kafka::Listener& each : valid_listeners(config))

@@ -332,7 +332,15 @@ std::vector<Setting> authentication_settings() {
             text<&C::client_rules>(
                 "client_rules", "FILE",
                 "File with ACLs, one per line, such as 'allow alice read topic:orders'. Setting it "
-                "turns authorization on. Without it, every client has full access.")),
+                "turns authorization on. Without authorization, every client has full access.")),
+        text<&C::super_users>(
+            "super_users", "LIST",
+            "Principals that may do everything, such as 'User:admin;User:CN=operator'. Setting it "
+            "turns authorization on (Kafka: super.users)."),
+        on_off<&C::allow_everyone_if_no_acl_found>(
+            "allow_everyone_if_no_acl_found",
+            "Allow every operation on a resource that no ACL matches. Setting it turns "
+            "authorization on (Kafka: allow.everyone.if.no.acl.found)."),
         text<&C::ssl_principal_mapping_rules>(
             "ssl_principal_mapping_rules", "RULES",
             "Rules that map the subject of a client certificate to a principal name, separated by "

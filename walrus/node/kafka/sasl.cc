@@ -118,11 +118,14 @@ Sasl::Step Sasl::check_password(std::string_view message, std::uint64_t now_ms) 
     const std::size_t second = message.find('\0', first + 1);
     if (second == message.npos) return failed_step("", why);
     const std::string user(message.substr(first + 1, second - first - 1));
+    const auto own = admission_.plain_users.find(admission_.listener);
+    const Admission source =
+        own == admission_.plain_users.end() ? admission_ : Admission{.users = own->second};
     const bool has_only_second =
-        !admission_.secret(user, kMechanisms[0]) && admission_.secret(user, kMechanisms[1]);
+        !source.secret(user, kMechanisms[0]) && source.secret(user, kMechanisms[1]);
     const protocol::ScramHash hash = kMechanisms[has_only_second ? 1 : 0];
-    const auto known = admission_.secret(user, hash);
-    const protocol::ScramSecret secret = known.value_or(admission_.users->secret_of(user, hash));
+    const auto known = source.secret(user, hash);
+    const protocol::ScramSecret secret = known.value_or(source.users->secret_of(user, hash));
     const bool is_valid = secret.rounds <= kMaxPlainRounds &&
                           protocol::is_password_of(hash, secret, message.substr(second + 1)) &&
                           (first == 0 || message.substr(0, first) == user);

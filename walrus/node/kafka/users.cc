@@ -76,6 +76,17 @@ Result<std::shared_ptr<const Users>> Users::parse(const std::string& path, std::
     return std::shared_ptr<const Users>(users);
 }
 
+std::shared_ptr<const Users> Users::from_passwords(
+    const std::map<std::string, std::string>& passwords, Random& random) {
+    auto users = std::make_shared<Users>();
+    users->strangers_key_ = random_bytes(random, kSaltBytes);
+    for (const auto& [name, password] : passwords)
+        for (const auto hash : {protocol::ScramHash::kSha256, protocol::ScramHash::kSha512})
+            users->secrets_[{name, hash}] = protocol::make_secret(
+                hash, password, random_bytes(random, kSaltBytes), protocol::kFewestRounds);
+    return users;
+}
+
 protocol::ScramSecret Users::secret_of(const std::string& user, protocol::ScramHash hash) const {
     if (const auto found = secrets_.find({user, hash}); found != secrets_.end())
         return found->second;

@@ -32,6 +32,9 @@ public:
     // The same of its text; `path` stands in the message.
     static Result<std::shared_ptr<const Users>> parse(const std::string& path,
                                                       std::string_view text, Random& random);
+    // Derives credentials for all mechanisms from the passwords, which are given by user.
+    static std::shared_ptr<const Users> from_passwords(
+        const std::map<std::string, std::string>& passwords, Random& random);
 
     std::size_t count() const { return secrets_.size(); }
     const std::map<std::pair<std::string, protocol::ScramHash>, protocol::ScramSecret>& all()
@@ -57,6 +60,9 @@ struct Admission {
     std::uint64_t max_session_ms = 0;  // 0 means that only a token limits a session.
     // Unless it is empty, only these are offered, and PLAIN among them needs no TLS.
     std::vector<std::string> mechanisms = {};
+    // At these listeners, PLAIN accepts only these users.
+    std::map<std::string, std::shared_ptr<const Users>> plain_users = {};
+    std::string listener = {};  // The name of the connection's listener.
 
     bool has_sasl() const { return users != nullptr || tokens != nullptr; }
 

@@ -9,6 +9,7 @@
 
 #include "walrus/base/random.h"
 #include "walrus/cluster/member/joining/seed_discovery.h"
+#include "walrus/cluster/member/joining/seed_registry.h"
 #include "walrus/cluster/member/member_file.h"
 #include "walrus/env/posix_env.h"
 #include "walrus/node/cluster/peer_options.h"
@@ -36,6 +37,7 @@ Result<member::SeedDecision> ask_seeds(const Config& config, const ServerEvents&
                                       .quiet_ms = config.first_start_wait_ms,
                                       .is_restoring = config.restore_from_object_store,
                                       .needs_votes = !config.bootstrap,
+                                      .preferred_id = config.imported.preferred_node_id,
                                       .on_waiting = [&](const std::string& reason) {
                                           log(LogLevel::kInfo, "waiting for the seeds: " + reason);
                                           events.troubled(reason);
@@ -65,6 +67,7 @@ Status choose_identity(ResolvedConfig& resolved, const ServerEvents& events) {
     const auto decision = ask_seeds(config, events);
     if (!decision) return decision.error();
     config.join = decision->controller;
+    config.imported.first_brokers = decision->registered_brokers;
     if (identity && identity->joining_cluster == decision->cluster) return {};
     if (identity) WALRUS_RETURN_IF_ERROR(discard_join(config, env::posix_env()));
     if (!resolved.has_fixed_id()) config.node_id = static_cast<std::uint32_t>(decision->id);
@@ -83,6 +86,24 @@ Status choose_identity(ResolvedConfig& resolved, const ServerEvents& events) {
 }
 
 }  // namespace
+
+Status run_seed_registry(const Config& config, const std::function<void()>& on_ready) {
+    net::AsioLoop loop;
+    SystemRandom random;
+    const auto transport = net::PeerTransport::listen(loop, random, transport_options(config));
+    if (!transport) return transport.error();
+    const auto registry = member::SeedRegistry::open(env::posix_env(), config.data_dir, **transport,
+                                                     random.next() | 1U);
+    if (!registry) return registry.error();
+    log(LogLevel::kInfo,
+        fmt::format(
+            "introducing brokers to each other at {}; the brokers store all records and metadata",
+            (*transport)->address()));
+    loop.watch_signals({SIGTERM, SIGINT}, [&](int) { loop.stop(); });
+    on_ready();
+    loop.run();
+    return {};
+}
 
 Result<std::unique_ptr<Server>> start_from_seeds(ResolvedConfig& resolved, net::AsioLoop& loop,
                                                  const ServerEvents& events,

@@ -17,4 +17,7 @@ Result<std::unique_ptr<Server>> start_from_seeds(ResolvedConfig& resolved, net::
                                                  const ServerEvents& events,
                                                  const std::function<void()>& on_identity);
 
+// Runs a seed registry instead of a broker, until SIGTERM or SIGINT.
+Status run_seed_registry(const Config& config, const std::function<void()>& on_ready);
+
 }  // namespace walrus::node

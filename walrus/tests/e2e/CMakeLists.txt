@@ -71,6 +71,7 @@ set(programs
   watching_test
   ../deployment/listener_security_test
   ../deployment/seeds_test
+  ../deployment/server_properties_test
   ../oauth/oauth_test
   ../operations/concurrent_copies_test
   ../operations/stale_broker_test

@@ -282,7 +282,10 @@ Status KafkaConnection::begin_login(const RequestFrame& frame, Call& call) {
         const std::scoped_lock lock(service_.shared.mutex);
         admission = service_.shared.admission;
     }
-    if (origin_.listener != nullptr) admission.mechanisms = origin_.listener->mechanisms;
+    if (origin_.listener != nullptr) {
+        admission.mechanisms = origin_.listener->mechanisms;
+        admission.listener = origin_.listener->name;
+    }
     admission.guard = service_.guard;
     admission.takes_passwords = is_encrypted();
     const SaslHandshakeResponse response =

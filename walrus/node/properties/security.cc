@@ -1,0 +1,273 @@
+#include "walrus/node/properties/security.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "walrus/base/text.h"
+#include "walrus/node/properties/jaas.h"
+#include "walrus/protocol/properties_text.h"
+
+namespace walrus::node::properties {
+namespace {
+
+// The images of Apache and Confluent name files in the first directory, and Bitnami's in the
+// second.
+constexpr const char* kImageSecrets = "/etc/kafka/secrets/";
+constexpr const char* kBitnamiCertificates = "/opt/bitnami/kafka/config/certs/";
+
+// `kind` is "keystore" or "truststore".
+std::string store_path(Translation& translation, const Endpoint& listener,
+                       const std::string& kind) {
+    const std::string name = fmt::format("ssl.{}.location", kind);
+    std::string path = translation.take_value({listener.key(name), name});
+    const std::string file = translation.take_value({fmt::format("ssl.{}.filename", kind)});
+    if (!path.empty()) return path;
+    if (!file.empty()) return kImageSecrets + file;
+    const std::string usual = fmt::format("kafka.{}.jks", kind);
+    return translation.host().list(kBitnamiCertificates).contains(usual)
+               ? kBitnamiCertificates + usual
+               : "";
+}
+
+// `kind` is "keystore", "key" or "truststore".
+std::string store_password(Translation& translation, const Endpoint& listener,
+                           const std::string& kind) {
+    const std::string name = fmt::format("ssl.{}.password", kind);
+    std::string password =
+        translation.take_value({listener.key(name), name, "certificate.password"});
+    const Property* const file = translation.take({fmt::format("ssl.{}.credentials", kind)});
+    if (!password.empty() || file == nullptr) return password;
+    const Result<std::string> content = translation.host().read(kImageSecrets + file->value);
+    if (!content) translation.reject(*file, content.error().message);
+    return std::string(protocol::trim_property(content.value_or("")));
+}
+
+net::TlsFiles stores_of(Translation& translation, const Endpoint& listener) {
+    const std::string key_store = store_path(translation, listener, "keystore");
+    return {.certificate = key_store,
+            .key = key_store,
+            .authority = store_path(translation, listener, "truststore"),
+            .passwords = net::StorePasswords{store_password(translation, listener, "keystore"),
+                                             store_password(translation, listener, "key"),
+                                             store_password(translation, listener, "truststore")}};
+}
+
+// Returns the listener's tls_auth.  With SASL, Kafka obeys only the listener's own property.
+std::string client_auth_of(Translation& translation, const Endpoint& listener,
+                           const net::TlsFiles& files) {
+    const Property* property =
+        translation.take({listener.key("ssl.client.auth"),
+                          fmt::format("tls.{}.client.auth", listener.name), "tls.client.auth"});
+    if (property == nullptr && !listener.has_sasl())
+        property = translation.take({"ssl.client.auth"});
+    if (property == nullptr)
+        return files.key.starts_with(kBitnamiCertificates) ? "required" : "none";
+    const std::string value = protocol::lower_case_property(property->value);
+    if (value != "none" && value != "requested" && value != "required")
+        translation.reject(*property, "must be none, requested or required");
+    else if (value != "none" && files.authority.empty())
+        translation.reject(*property, "requires ssl.truststore.location");
+    return value == "requested" ? "asked" : value;
+}
+
+void translate_tls(Translation& translation, const Endpoint& listener, const Property& source) {
+    const auto set = [&](std::string_view key, const std::string& value) {
+        translation.set("listener_security", fmt::format("{}.{}={}", listener.name, key, value),
+                        source);
+    };
+    const net::TlsFiles files = stores_of(translation, listener);
+    if (files.key.empty())
+        return translation.reject(
+            source, fmt::format("the listener '{}' uses TLS, so it requires ssl.keystore.location",
+                                listener.name));
+    const Property* const versions =
+        translation.take({listener.key("ssl.enabled.protocols"), "ssl.enabled.protocols"});
+    if (versions != nullptr && versions->value.find("TLSv1.2") == std::string::npos)
+        translation.reject(
+            *versions,
+            "Walrus always accepts TLSv1.2 and TLSv1.3; add TLSv1.2 if that is acceptable");
+    const std::string auth = client_auth_of(translation, listener, files);
+    set("tls_cert", files.certificate);
+    set("tls_key", files.key);
+    set("tls_auth", auth);
+    if (auth != "none") set("tls_ca", files.authority);
+    translation.imported.listener_passwords[listener.name] = *files.passwords;
+}
+
+// Returns the content of the JAAS file that KAFKA_OPTS names, or "".
+std::string static_jaas(Translation& translation) {
+    constexpr std::string_view kJaasFlag = "-Djava.security.auth.login.config=";
+    const Property* const options = translation.take({"opts"});
+    for (std::string word : split_words(options == nullptr ? "" : options->value)) {
+        std::erase(word, '"');
+        if (!word.starts_with(kJaasFlag)) continue;
+        word.erase(0, kJaasFlag.size());
+        const Result<std::string> text =
+            translation.host().read(word.substr(word.starts_with("file:") ? 5 : 0));
+        if (!text)
+            translation.reject(*options, text.error().message);
+        else if (text->find("${") != std::string::npos)
+            translation.reject(
+                *options, "the JAAS file refers to a Java system property; write the value itself");
+        return text.value_or("");
+    }
+    return "";
+}
+
+void translate_plain_users(Translation& translation, const Endpoint& listener,
+                           const Property& source) {
+    const Property* const entry = translation.take({listener.key("plain.sasl.jaas.config")});
+    const std::string text = entry != nullptr ? entry->value : static_jaas(translation);
+    const std::string own = listener.name + ".KafkaServer";
+    const auto users = jaas_users(text, entry != nullptr                      ? ""
+                                        : text.find(own) != std::string::npos ? own
+                                                                              : "KafkaServer");
+    if (users)
+        translation.imported.plain_users[listener.name] = *users;
+    else if (entry != nullptr)
+        translation.reject(*entry,
+                           "must use org.apache.kafka.common.security.plain.PlainLoginModule");
+    else if (translation.imported.users->empty() && !translation.has_native("client_users"))
+        translation.reject(source, fmt::format("PLAIN has no users; set {}, or name a JAAS file "
+                                               "with a PlainLoginModule in KAFKA_OPTS",
+                                               listener.key("plain.sasl.jaas.config")));
+}
+
+// Bitnami's image has these users for all mechanisms.
+std::map<std::string, std::string> listed_users(Translation& translation) {
+    const auto split = [](std::string list) {
+        std::ranges::replace(list, ';', ',');
+        return protocol::split_property_list(list);
+    };
+    std::map<std::string, std::string> users;
+    const Property* const list = translation.take({"client.users"});
+    if (list == nullptr) return users;
+    const auto names = split(list->value);
+    const auto passwords = split(translation.take_value({"client.passwords"}));
+    if (names.size() != passwords.size())
+        translation.reject(*list, "KAFKA_CLIENT_PASSWORDS must have a password for each user");
+    for (std::size_t i = 0; i < std::min(names.size(), passwords.size()); ++i)
+        users[names[i]] = passwords[i];
+    return users;
+}
+
+// Returns the listener's mechanisms.
+std::vector<std::string> translate_sasl(Translation& translation, const Endpoint& listener,
+                                        Property source) {
+    translation.imported.users = listed_users(translation);
+    source.value =
+        translation.imported.users->empty() ? "GSSAPI" : "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512";
+    if (const Property* const listed =
+            translation.take({listener.key("sasl.enabled.mechanisms"), "sasl.enabled.mechanisms"});
+        listed != nullptr)
+        source = *listed;
+    std::vector<std::string> mechanisms = protocol::split_property_list(source.value);
+    for (const std::string& mechanism : mechanisms) {
+        if (mechanism == "GSSAPI")
+            translation.reject(source,
+                               "Walrus has no Kerberos (GSSAPI); limit sasl.enabled.mechanisms to "
+                               "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 and OAUTHBEARER");
+        if (mechanism == "PLAIN") translate_plain_users(translation, listener, source);
+        if (mechanism == "OAUTHBEARER" && !listener.has_tls())
+            translation.set("sasl_oauthbearer_allow_plaintext", "true", source);
+    }
+    translation.set("client_login", "required", source);
+    translation.set("listener_security",
+                    fmt::format("{}.sasl_mechanisms={}", listener.name, fmt::join(mechanisms, ",")),
+                    source);
+    return mechanisms;
+}
+
+struct Scope {
+    const Endpoint* listener;
+    std::string mechanism;
+};
+
+// Translates a setting that Kafka has per listener and mechanism, and Walrus per broker.
+void translate_shared(Translation& translation, const std::string& setting,
+                      const std::vector<Scope>& scopes) {
+    std::string name = setting;
+    std::ranges::replace(name, '_', '.');
+    std::set<std::string> values;
+    const Property* source = nullptr;
+    for (const auto& [listener, mechanism] : scopes) {
+        const Property* const property = translation.take(
+            {listener->key(fmt::format("{}.{}", mechanism, name)), listener->key(name), name});
+        values.insert(property == nullptr ? "" : property->value);
+        if (property != nullptr) source = property;
+    }
+    if (values.size() > 1)
+        translation.reject(*source,
+                           "Walrus has one value for all listeners and mechanisms; set it without "
+                           "a listener's prefix");
+    else if (source != nullptr)
+        translation.set(setting, source->value, *source);
+}
+
+}  // namespace
+
+void translate_listener_security(Translation& translation, const Endpoints& endpoints) {
+    std::vector<Scope> certificates;
+    std::vector<Scope> sessions;
+    for (const Endpoint& listener : endpoints.clients) {
+        if (listener.has_tls()) translate_tls(translation, listener, endpoints.source);
+        if (listener.protocol == "ssl") certificates.push_back({&listener, ""});
+        if (!listener.has_sasl()) continue;
+        for (const std::string& mechanism : translate_sasl(translation, listener, endpoints.source))
+            sessions.push_back({&listener, mechanism});
+    }
+    if (translation.has_native("client_tls") || translation.has_native("client_login"))
+        translation.warnings.emplace_back(
+            "client_tls and client_authentication do not secure Kafka's listeners; "
+            "listener.security.protocol.map does");
+    translate_shared(translation, "ssl_principal_mapping_rules", certificates);
+    translate_shared(translation, "connections_max_reauth_ms", sessions);
+    std::erase_if(sessions, [](const Scope& scope) { return scope.mechanism != "OAUTHBEARER"; });
+    for (const std::string& setting : setting_names())
+        if (setting.starts_with("sasl_oauthbearer_"))
+            translate_shared(translation, setting, sessions);
+}
+
+void translate_authorizer(Translation& translation) {
+    const Property* const authorizer = translation.take({"authorizer.class.name"});
+    if (authorizer == nullptr) return;
+    if (authorizer->value != "org.apache.kafka.metadata.authorizer.StandardAuthorizer" &&
+        authorizer->value != "kafka.security.authorizer.AclAuthorizer")
+        return translation.reject(*authorizer,
+                                  "Walrus cannot run Java plugins; it has the ACLs of "
+                                  "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
+    const Property* const supers = translation.take({"super.users"});
+    const Property* const everyone = translation.take({"allow.everyone.if.no.acl.found"});
+    // A list without names also turns authorization on.
+    if (supers != nullptr || !translation.has_native("super_users"))
+        translation.set("super_users", supers != nullptr ? supers->value : ";",
+                        supers != nullptr ? *supers : *authorizer);
+    if (everyone != nullptr && protocol::lower_case_property(everyone->value) == "true")
+        translation.set("allow_everyone_if_no_acl_found", "true", *everyone);
+}
+
+bool secure_peers(Translation& translation, const Endpoints& endpoints, bool is_only_voter) {
+    const Endpoint& controller = endpoints.controller;
+    const Endpoint& replication =
+        endpoints.clients.empty() ? controller : endpoints.clients.front();
+    if (translation.has_native("peer_tls_cert") ||
+        (controller.protocol == "plaintext" && replication.protocol == "plaintext"))
+        return true;
+    // Every certificate of the truststore can join as a broker.  That grants nothing new only if
+    // such a certificate has full access in Kafka too.
+    if (is_only_voter || controller.has_sasl() || replication.has_sasl() ||
+        translation.take({"authorizer.class.name"}) != nullptr)
+        return false;
+    const net::TlsFiles files =
+        stores_of(translation, controller.has_tls() ? controller : replication);
+    if (files.key.empty() || files.authority.empty()) return false;
+    translation.set("peer_tls_cert", files.certificate, endpoints.source);
+    translation.set("peer_tls_key", files.key, endpoints.source);
+    translation.set("peer_tls_ca", files.authority, endpoints.source);
+    translation.imported.peer_passwords = files.passwords;
+    return true;
+}
+
+}  // namespace walrus::node::properties

@@ -1,0 +1,159 @@
+#include "walrus/node/properties/sources.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "walrus/node/properties/jaas.h"
+
+namespace walrus::node::properties {
+namespace {
+
+using ::testing::Contains;
+using ::testing::HasSubstr;
+
+constexpr const char* kThreeNodes =
+    "node.id=2\nprocess.roles=broker,controller\n"
+    "controller.quorum.voters=1@a:9093,2@b:9093,3@c:9093\n"
+    "listeners=OUTER://:9094, PLAINTEXT://:9092, CONTROLLER://:9093\n"
+    "advertised.listeners=OUTER://[::1]:19094\n"
+    "listener.security.protocol.map=OUTER:PLAINTEXT\n";
+
+class KafkaConfigTest : public ::testing::Test {
+public:
+    Result<ResolvedConfig> resolve() {
+        const Host host{.name = [] { return "host.test"; },
+                        .read = [this](const std::string& path) { return files[path]; },
+                        .list = [this](const std::string& path) { return directories[path]; }};
+        warnings.clear();
+        const auto combined = combine_sources(sources, host, warnings);
+        return combined ? resolve_config(combined->given, combined->imported) : combined.error();
+    }
+
+    // Returns the value of a setting, or the error.
+    std::string shown(std::string_view setting) {
+        const auto resolved = resolve();
+        return resolved ? find_setting(setting)->show(resolved->config) : resolved.error().message;
+    }
+
+    void write(const std::string& content) { files[sources.file = "server.properties"] = content; }
+    void add_to_three_nodes(const std::string& lines) { write(kThreeNodes + lines); }
+
+    Sources sources;
+    std::map<std::string, std::string> files;
+    std::map<std::string, std::set<std::string>> directories;
+    std::vector<std::string> warnings;
+};
+
+TEST_F(KafkaConfigTest, VotersBecomeSeedsAndUnusedPropertiesAreListed) {
+    add_to_three_nodes("num.network.threads=3\nssl.key.password=secret\nlog.dirs=/a, /b");
+    EXPECT_EQ(shown("seeds"), R"(["a:9093", "b:9093", "c:9093"])");
+    EXPECT_EQ(shown("raft_advertise_host"), R"("b")");
+    EXPECT_EQ(shown("kafka_listeners"),
+              "\"plaintext=plaintext://0.0.0.0:9092=host.test:9092,outer=plaintext://"
+              "0.0.0.0:9094=[::1]:19094\"");
+    EXPECT_EQ(shown("extra_data_dirs"), R"(["/b"])");
+    EXPECT_THAT(warnings, Contains(::testing::EndsWith(": num.network.threads, ssl.key.password")));
+}
+
+TEST_F(KafkaConfigTest, TheFinestUnitOfRetentionWinsAndANegativeValueKeepsEverything) {
+    write("log.retention.minutes=2\nlog.retention.hours=1");
+    EXPECT_EQ(shown("topic_defaults"), R"({ "retention.ms" = "120000" })");
+    write("log.retention.hours=-1");
+    EXPECT_EQ(shown("topic_defaults"), R"({ "retention.ms" = "-1" })");
+    write("log.cleanup.policy=");
+    EXPECT_EQ(shown("topic_defaults"), R"({ "cleanup.policy" = "" })");
+}
+
+TEST_F(KafkaConfigTest, FilesAreReadAsPeopleSaveThem) {
+    std::string wide = "\xFF\xFE";
+    for (const char c : std::string("broker.rack=k\xF6ln\r\n")) wide.append({c, '\0'});
+    for (const std::string& content :
+         std::vector<std::string>{"\xEF\xBB\xBF"
+                                  "broker.rack=k\xC3\xB6ln\r\n",
+                                  "# a\\\r! b\r\tbroker.rack : k\xF6ln \r",
+                                  "broker.rack=old\nbroker.rack k\\u00f6\\\r\n   ln", wide}) {
+        write(content);
+        EXPECT_EQ(shown("rack"), "\"k\xC3\xB6ln\"") << content;
+    }
+    write("broker.rack=\\ud83d\\ude00");
+    EXPECT_EQ(shown("rack"), "\"\xF0\x9F\x98\x80\"");
+}
+
+TEST_F(KafkaConfigTest, WhatCannotBeHonouredIsRejectedByName) {
+    directories["/kafka"] = {"meta.properties"};
+    for (const auto& [lines, message] : std::map<std::string, std::string>{
+             {"delete.topic.enable=false", "server.properties:7: delete.topic.enable"},
+             {"log.retention.hours=9999999999999999", "positive integer"},
+             {"log.retention.hours=1 # one hour", "positive integer"},
+             {"\xC2\xA0log.retention.hours=-1", "not ASCII"},
+             {"authorizer.class.name=com.example.Custom", "Java plugins"},
+             {"listener.name.outer.plain.sasl.server.callback.handler.class=Ldap", "Java plugins"},
+             {"listener.security.protocol.map=OUTER:SASL_PLAINTEXT", "Kerberos"},
+             {"listener.security.protocol.map=OUTER:SSL", "ssl.keystore.location"},
+             {"listener.security.protocol.map=", "'outer'"},
+             {"listener.security.protocol.map=OUTER:PLAINTEXT,CONTROLLER:SASL_SSL", "PEER_TLS_CA"},
+             {"config.providers=env\nbroker.rack=${env:RACK}", "config.providers"},
+             {"controller.quorum.voters=\nzookeeper.connect=zk:2181", "ZooKeeper"},
+             {"controller.quorum.voters=\nprocess.roles=broker", "a cluster requires"},
+             {"log.dirs=/kafka", "walrus-cli migrate"},
+             {"walrus.loop=2", "did you mean 'loops'"}}) {
+        add_to_three_nodes(lines);
+        EXPECT_THAT(shown("rack"), HasSubstr(message)) << lines;
+    }
+}
+
+TEST_F(KafkaConfigTest, BrokersShareTheTruststoreOfClientsOnlyWithoutAnAuthorizer) {
+    const std::string tls =
+        "listener.security.protocol.map=OUTER:SSL,PLAINTEXT:SSL\nssl.keystore.location=keys\nssl."
+        "truststore.location=cas\n";
+    add_to_three_nodes(tls);
+    EXPECT_EQ(shown("peer_tls_ca"), R"("cas")");
+    add_to_three_nodes(tls + "authorizer.class.name=kafka.security.authorizer.AclAuthorizer");
+    EXPECT_THAT(shown("peer_tls_ca"), HasSubstr("separate CA"));
+    sources.environment = {"WALRUS_PEER_TLS_CERT=a", "WALRUS_PEER_TLS_KEY=b",
+                           "WALRUS_PEER_TLS_CA=c"};
+    EXPECT_TRUE(resolve().value().config.has_authorization());
+}
+
+TEST_F(KafkaConfigTest, VariablesLeaveExistingDeploymentsAlone) {
+    sources.environment = {"KAFKA_PORT=tcp://10.0.0.1:9092", "KAFKA_SERVICE_HOST=10.0.0.1",
+                           "KAFKA_PORT_9092_TCP_PORT=9092", "KAFKA_BOOTSTRAP_SERVERS=a:1"};
+    EXPECT_FALSE(resolve().value().config.imported.uses_variables);
+    EXPECT_TRUE(warnings.empty());
+    sources.environment.emplace_back("KAFKA_LOG_DIRS=/other");
+    EXPECT_EQ(shown("data_dir"), R"("/other")");
+    EXPECT_THAT(warnings, Contains(::testing::EndsWith(": KAFKA_BOOTSTRAP_SERVERS")));
+
+    directories["./data"] = {"node_1"};
+    EXPECT_EQ(shown("data_dir"), R"("./data")");
+    EXPECT_THAT(warnings, Contains(HasSubstr("was created without them")));
+    directories.clear();
+    sources.environment.emplace_back("WALRUS_KAFKA_PORT=9");
+    EXPECT_EQ(shown("data_dir"), R"("./data")");
+    directories["/other"] = {"node_1", "kafka-variables"};
+    EXPECT_EQ(shown("data_dir"), R"("/other")");
+}
+
+TEST_F(KafkaConfigTest, DataGoesIntoTheVolumeOfKafkasImage) {
+    sources.environment = {"KAFKA_CFG_NODE_ID=0", "KAFKA_NODE_ID=5"};
+    files["/proc/self/mounts"] = "tmpfs /tmp tmpfs rw 0 0\n/dev/sda /bitnami ext4 rw 0 0\n";
+    EXPECT_EQ(shown("data_dir"), R"("/bitnami/kafka/data")");
+    EXPECT_EQ(shown("node_id"), "1");
+}
+
+TEST(JaasUsers, CommentsAndOtherSectionsDefineNoUsers) {
+    const auto users = jaas_users(R"(
+        Client { org.apache.kafka.common.security.plain.PlainLoginModule required user_a="1"; };
+        KafkaServer {  // The broker's users.
+            com.example.Other required user_b="2";
+            org.apache.kafka.common.security.plain.PlainLoginModule required
+            username="admin" password="3" /* user_c="4" */
+            // user_d="5"
+            user_e="x//;{\"}" "user_f@g" = plain;
+        };)",
+                                  "KafkaServer");
+    EXPECT_EQ(users, (std::map<std::string, std::string>{{"e", "x//;{\"}"}, {"f@g", "plain"}}));
+}
+
+}  // namespace
+}  // namespace walrus::node::properties

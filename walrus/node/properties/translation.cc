@@ -1,0 +1,65 @@
+#include "walrus/node/properties/translation.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace walrus::node::properties {
+
+Translation::Translation(PropertyMap properties, std::span<const Given> native, const Host& host)
+    : properties_(std::move(properties)), host_(host) {
+    constexpr std::string_view kOwnPrefix = "walrus.";
+    for (const Given& one : native) native_.insert(find_setting(one.name)->name);
+    for (const auto& [key, property] : properties_) {
+        if (!key.starts_with(kOwnPrefix)) continue;
+        taken_.insert(key);
+        std::string name = key.substr(kOwnPrefix.size());
+        std::ranges::replace(name, '.', '_');
+        if (const Setting* const setting = find_setting(name); setting != nullptr) {
+            native_.insert(setting->name);
+            overrides.push_back({name, {property.value}, property.origin});
+        } else {
+            reject(property,
+                   fmt::format("unknown setting {}{}", name, suggestion(name, setting_names())));
+        }
+    }
+}
+
+const Property* Translation::take(std::initializer_list<std::string> names) {
+    const Property* first = nullptr;
+    for (const std::string& name : names) {
+        const auto found = properties_.find(property_key(name));
+        if (found == properties_.end() || found->second.value.empty()) continue;
+        taken_.insert(found->first);
+        if (first == nullptr) first = &found->second;
+    }
+    if (first != nullptr && properties_.contains("config.providers") &&
+        first->value.find("${") != std::string::npos)
+        reject(*first,
+               "Walrus has no config.providers; write the value itself, or set a KAFKA_* variable");
+    return first;
+}
+
+std::string Translation::take_value(std::initializer_list<std::string> names) {
+    const Property* const property = take(names);
+    return property == nullptr ? "" : property->value;
+}
+
+PropertyMap Translation::remaining() const {
+    PropertyMap rest = properties_;
+    for (const std::string& key : taken_) rest.erase(key);
+    return rest;
+}
+
+void Translation::set(std::string setting, std::string value, const Property& source) {
+    given.push_back({std::move(setting), {std::move(value)}, source.origin});
+}
+
+void Translation::reject(const Property& property, std::string_view reason) {
+    std::string problem = property.origin == property.name
+                              ? fmt::format("{}: {}", property.name, reason)
+                              : fmt::format("{}: {}: {}", property.origin, property.name, reason);
+    if (std::ranges::count(problems, problem) == 0) problems.push_back(std::move(problem));
+}
+
+}  // namespace walrus::node::properties

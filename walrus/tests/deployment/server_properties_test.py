@@ -1,0 +1,126 @@
+"""A broker that starts from Kafka's server.properties enforces the security of that file."""
+
+import os
+import re
+import ssl
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+from lib.certificates import Authority
+from lib.kafka_wire import Wire
+from lib.one_and_three import SMALL, run_tests
+from lib.ports import free_port
+from lib.waiting import until
+from listener_security_test import TOPIC_AUTHORIZATION_FAILED, authenticates
+
+PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule required"
+MANUAL = Path(__file__).resolve().parents[2] / "docs/kafka/configuration.md"
+
+
+class ServerProperties(unittest.TestCase):
+    def setUp(self):
+        self.files = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.file = self.files / "server.properties"
+        self.command = [os.environ["WALRUSD"], f"--config={self.file}", *SMALL]
+        self.first, self.second = free_port(), free_port()
+
+    def write(self, protocol, properties):
+        controller = f"127.0.0.1:{free_port()}"
+        self.file.write_text(f"""
+            node.id=7
+            process.roles=broker,controller
+            controller.quorum.voters=7@{controller}
+            listeners=FIRST://127.0.0.1:{self.first},SECOND://127.0.0.1:{self.second},\\
+                CONTROLLER://{controller}
+            listener.security.protocol.map=FIRST:{protocol},SECOND:{protocol}
+            log.dirs={self.files}/data
+            walrus.first.start.wait.ms=0
+            walrus.file.check.interval.ms=100
+            {properties}""")
+
+    def start(self):
+        broker = self.enterContext(subprocess.Popen([*self.command, "--loops=3"], text=True,
+                                                    stdout=subprocess.PIPE))
+        self.addCleanup(broker.kill)
+        self.assertEqual(broker.stdout.readline(),
+                         f"walrusd ready client=off kafka=127.0.0.1:{self.first} admin=off\n")
+        self.assertTrue((self.files / "data/node_7").is_dir())
+
+    def connect(self, port):
+        return self.enterContext(Wire(f"127.0.0.1:{port}"))
+
+    def test_users_belong_to_their_listener_and_acls_apply(self):
+        self.write("SASL_PLAINTEXT", f"""
+            sasl.enabled.mechanisms=PLAIN
+            listener.name.first.plain.sasl.jaas.config={PLAIN} user_admin="secret";
+            listener.name.second.plain.sasl.jaas.config={PLAIN} user_app="secret";
+            authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+            super.users=User:admin;
+            allow.everyone.if.no.acl.found=true""")
+        self.start()
+        self.assertFalse(authenticates(self.connect(self.second), "admin"))
+        admin, app = self.connect(self.first), self.connect(self.second)
+        self.assertTrue(authenticates(admin, "admin") and authenticates(app, "app"))
+        for topic in ("open", "payroll"):
+            self.assertEqual(app.create_topic(topic)[0], 0)
+        subprocess.run([os.environ["WALRUS_CLI"], f"--kafka=127.0.0.1:{self.first}",
+                        "-Xsecurity.protocol=sasl_plaintext", "-Xsasl.mechanism=PLAIN",
+                        "-Xsasl.username=admin", "-Xsasl.password=secret",
+                        "acls", "add", "allow", "other", "read", "topic:pay*"], check=True)
+        until("the ACL applies", lambda: app.topic_error(b"payroll") == TOPIC_AUTHORIZATION_FAILED)
+        self.assertEqual((app.topic_error(b"open"), admin.topic_error(b"payroll")), (0, 0))
+
+    def is_served(self, port, authority, certificate=()):
+        context = ssl.create_default_context(cafile=authority.file)
+        if certificate:
+            context.load_cert_chain(*certificate)
+        with Wire(f"127.0.0.1:{port}") as client:
+            try:
+                client.stream.close()
+                client.socket = context.wrap_socket(client.socket, server_hostname="127.0.0.1")
+                client.stream = client.socket.makefile("rb")
+                return client.ask(18, 0, b"") is not None
+            except OSError:
+                return False
+
+    def publish_key_store(self, authority):
+        certificate, key = authority.issue("broker")
+        authority.openssl("pkcs12", "-export", "-in", certificate, "-inkey", key, "-certfile",
+                          authority.file, "-passout", "pass:hidden", "-out", "store")
+        (authority.directory / "store").rename(self.files / "broker.jks")
+
+    def test_key_stores_are_used_and_renewed_and_their_passwords_stay_hidden(self):
+        old, new = Authority(self.files / "old"), Authority(self.files / "new")
+        self.publish_key_store(old)
+        self.write("SSL", f"""
+            ssl.keystore.location={self.files}/broker.jks
+            ssl.keystore.password=hidden
+            ssl.truststore.location={old.file}
+            ssl.client.auth=required
+            listener.name.second.ssl.client.auth=none""")
+        self.start()
+        self.assertTrue(self.is_served(self.first, old, old.issue("app")))
+        self.assertFalse(self.is_served(self.first, old))
+        self.assertFalse(self.is_served(self.first, old, new.issue("app")))
+        self.assertTrue(self.is_served(self.second, old))
+        self.publish_key_store(new)
+        until("the new store is used", lambda: self.is_served(self.second, new))
+        wrong = subprocess.run([*self.command, "--print-config", "--check-config"], text=True,
+                               env=os.environ | {"KAFKA_SSL_KEYSTORE_PASSWORD": "hidden2"},
+                               capture_output=True)
+        self.assertEqual(wrong.returncode, 78)
+        self.assertIn("password is wrong", wrong.stderr)
+        self.assertNotIn("hidden", wrong.stdout + wrong.stderr)
+
+    def test_the_manual_has_every_row_of_the_mapping_table(self):
+        source = (MANUAL.parents[2] / "node/properties/property_table.cc").read_text()
+        rows = re.findall(r'\{"([\w.]+)", "([\w.]+)"', source.split("struct Unsupported")[0])
+        self.assertGreater(len(rows), 20)
+        for name, target in rows:
+            self.assertRegex(MANUAL.read_text(), f"`{name}`.* \\| .*`{target}`", name)
+
+
+if __name__ == "__main__":
+    run_tests()
