@@ -15,6 +15,7 @@ struct Rejection {
     std::string region = {};  // The bucket's region, if the server names it.
 
     bool is_transient() const;
+    bool is_access_denied() const { return status == 403 && code == "AccessDenied"; }
     bool has_expired_credentials() const;
     // `permission` is the IAM action that the request needs.
     Error to_error(std::string_view permission, std::string_view credential_source) const;

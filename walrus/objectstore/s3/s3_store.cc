@@ -43,6 +43,12 @@ struct Operation {
     std::span<const MutableBytes> buffers = {};
 };
 
+// Describes a failed attempt.
+struct FailedAttempt {
+    bool may_retry = false;    // Another attempt can succeed.
+    Rejection rejection = {};  // Its status is 0 if the server did not respond.
+};
+
 struct StoreSettings {
     Location location;
     std::optional<Endpoint> endpoint;  // It is empty for Amazon's own service.
@@ -75,7 +81,9 @@ public:
     Result<std::string> get_whole(const std::string& key) override;
     Status read(const std::string& key, std::uint64_t position,
                 std::span<const MutableBytes> buffers) override;
-    Result<Listing> list(const std::string& folder, const std::string& after) override;
+    Result<Listing> list(const std::string& folder, const std::string& after) override {
+        return list_prefix(folder, folder + "/", after);
+    }
     Status remove(const std::vector<std::string>& keys) override;
     const std::string& url() const override { return url_; }
     void cancel() override { http_.cancel(); }
@@ -85,8 +93,13 @@ private:
     Status remove_singly(const std::vector<std::string>& keys);
     // Returns a successful response, or the error of the last attempt.
     Result<http::HttpResponse> execute(Operation operation);
-    // Makes one attempt.  After a failure, `may_retry` says whether another one can succeed.
-    Result<http::HttpResponse> attempt(const Operation& operation, bool& may_retry);
+    // Makes one attempt, and fills in `failed` if the attempt fails.
+    Result<http::HttpResponse> attempt(const Operation& operation, FailedAttempt& failed);
+    // Lists the keys that begin with `key_prefix`, without that prefix.  Errors name `subject`.
+    Result<Listing> list_prefix(const std::string& subject, const std::string& key_prefix,
+                                const std::string& after);
+    // Returns true only if a successful and complete listing lacks the key.
+    bool is_absent_from_listing(const std::string& key);
     http::HttpRequest signed_request(const Operation& operation, const Credentials& credentials,
                                      const std::string& region) const;
     Error failure(const Operation& operation, Errc code, std::string_view cause) const {
@@ -132,8 +145,7 @@ http::HttpRequest S3Store::signed_request(const Operation& operation,
     return request;
 }
 
-Result<http::HttpResponse> S3Store::attempt(const Operation& operation, bool& may_retry) {
-    may_retry = false;
+Result<http::HttpResponse> S3Store::attempt(const Operation& operation, FailedAttempt& failed) {
     const Result<Credentials> credentials = credentials_.get();
     if (!credentials) return credentials.error();
     const std::string region = [this] {
@@ -143,17 +155,19 @@ Result<http::HttpResponse> S3Store::attempt(const Operation& operation, bool& ma
     Result<http::HttpResponse> response =
         http_.send(signed_request(operation, *credentials, region));
     if (!response) {
-        may_retry = response.error().code == Errc::kIo || response.error().code == Errc::kTimeout;
+        failed.may_retry =
+            response.error().code == Errc::kIo || response.error().code == Errc::kTimeout;
         return response;
     }
     if (response->is_success()) return response;
     const Rejection rejection = parse_rejection(*response);
-    may_retry = rejection.is_transient() || rejection.has_expired_credentials();
+    failed.rejection = rejection;
+    failed.may_retry = rejection.is_transient() || rejection.has_expired_credentials();
     if (rejection.has_expired_credentials() || rejection.status == 403) credentials_.expire();
     if (is_region(rejection.region) && rejection.region != region) {
         const MutexLock lock(mutex_);
         region_ = rejection.region;
-        may_retry = true;
+        failed.may_retry = true;
     }
     return rejection.to_error(operation.permission, credentials->source);
 }
@@ -166,10 +180,16 @@ Result<http::HttpResponse> S3Store::execute(Operation operation) {
     const std::uint64_t deadline_ns = clock_.monotonic_ns() + kRetryPeriodNs;
     std::uint64_t backoff_ms = kFirstBackoffMs;
     for (int attempts = 1;; ++attempts, backoff_ms *= 2) {
-        bool may_retry = false;
-        Result<http::HttpResponse> response = attempt(operation, may_retry);
+        FailedAttempt failed;
+        Result<http::HttpResponse> response = attempt(operation, failed);
         if (response) return response;
-        if (!may_retry || attempts == kAttempts || clock_.monotonic_ns() >= deadline_ns ||
+        // Older versions of Ceph deny the read of a missing key if s3:ListBucket is limited to a
+        // prefix.  The denial itself proves nothing, so a listing decides.
+        if (failed.rejection.is_access_denied() && operation.method == "GET" &&
+            operation.names_object && is_absent_from_listing(operation.subject))
+            return failure(operation, Errc::kNotFound,
+                           "a listing shows that the object does not exist");
+        if (!failed.may_retry || attempts == kAttempts || clock_.monotonic_ns() >= deadline_ns ||
             !http_.pause(backoff_ms / 2 + random_.below(backoff_ms)))
             return failure(operation, response.error().code, response.error().message);
     }
@@ -212,11 +232,20 @@ Status S3Store::read(const std::string& key, std::uint64_t position,
                    fmt::format("the object ends before byte {}", end));
 }
 
-Result<Listing> S3Store::list(const std::string& folder, const std::string& after) {
-    const std::string start = fmt::format("{}{}/", prefix_, folder);
+// The prefix omits the key's last character, because a listing has no empty names.
+bool S3Store::is_absent_from_listing(const std::string& key) {
+    const std::size_t last = key.size() - 1;
+    const Result<Listing> listing = list_prefix(key, key.substr(0, last), "");
+    return listing && !listing->has_more &&
+           !std::ranges::binary_search(listing->names, key.substr(last));
+}
+
+Result<Listing> S3Store::list_prefix(const std::string& subject, const std::string& key_prefix,
+                                     const std::string& after) {
+    const std::string start = prefix_ + key_prefix;
     Operation operation{.verb = "list",
                         .permission = "s3:ListBucket",
-                        .subject = folder,
+                        .subject = subject,
                         .names_object = false,
                         .query = {{"list-type", "2"}, {"prefix", start}}};
     if (!after.empty()) operation.query["start-after"] = start + after;

@@ -1,0 +1,92 @@
+// The S3 client against a mock on loopback.  Every test names its endpoints and credentials.
+#include "walrus/objectstore/s3/s3_store.h"
+
+#include <gtest/gtest.h>
+#include <httplib.h>
+
+#include <cstdlib>
+#include <thread>
+
+#include "walrus/testing/sim_clock.h"
+#include "walrus/testing/sim_env.h"
+
+namespace walrus::objectstore::s3 {
+namespace {
+
+httplib::Server::Handler respond_with(int status, const std::string& body) {
+    return [status, body](const httplib::Request&, httplib::Response& response) {
+        response.status = status;
+        response.set_content(body, "application/xml");
+    };
+}
+
+httplib::Server::Handler reject_with(int status, const std::string& code) {
+    return respond_with(status, "<Error><Code>" + code + "</Code></Error>");
+}
+
+httplib::Server::Handler listing_of(const std::string& key, const std::string& extra = "") {
+    return respond_with(200, "<ListBucketResult><Contents><Key>" + key + "</Key></Contents>" +
+                                 extra + "</ListBucketResult>");
+}
+
+class S3StoreTest : public ::testing::Test {
+protected:
+    void SetUp() override {
+        ::setenv("no_proxy", "127.0.0.1", 1);
+        const int port = server_.bind_to_any_port("127.0.0.1");
+        ASSERT_GT(port, 0);
+        url_ = "http://127.0.0.1:" + std::to_string(port);
+    }
+    void TearDown() override {
+        store_.reset();
+        server_.stop();
+    }
+    // Starts the mock with the handlers that the test has added, and opens the store.
+    void start(Environment environment = {{"AWS_ACCESS_KEY_ID", "key"},
+                                          {"AWS_SECRET_ACCESS_KEY", "secret"}}) {
+        server_.set_keep_alive_max_count(1);
+        listener_ = std::jthread([this] { server_.listen_after_bind(); });
+        while (!server_.is_running()) std::this_thread::yield();
+        environment["AWS_EC2_METADATA_DISABLED"] = "true";
+        environment["AWS_ENDPOINT_URL_STS"] = url_ + "/sts";
+        store_ =
+            *make_store({"bucket", "w"}, {.endpoint = url_, .environment = std::move(environment)},
+                        disk_, clock_, random_);
+    }
+    Errc error_of_denied_read(httplib::Server::Handler list) {
+        server_.Get("/bucket/w/objects/a1", reject_with(403, "AccessDenied"));
+        server_.Get("/bucket", std::move(list));
+        start();
+        return store_->get_whole("objects/a1").error().code;
+    }
+
+    testing::SimEnv disk_;
+    testing::SimClock clock_;
+    SeededRandom random_{1};
+    httplib::Server server_;
+    std::jthread listener_;
+    std::string url_;
+    std::unique_ptr<ObjectStore> store_;
+};
+
+TEST_F(S3StoreTest, ADeniedObjectIsMissingIfAListingLacksIt) {
+    EXPECT_EQ(error_of_denied_read(listing_of("w/objects/a10")), Errc::kNotFound);
+    // The mock also applies the range to its error document, which has 40 bytes.
+    EXPECT_EQ(store_->get("objects/a1", ByteRange{0, 40}).error().code, Errc::kNotFound);
+}
+
+TEST_F(S3StoreTest, ADeniedObjectIsNotMissingIfItIsListed) {
+    EXPECT_EQ(error_of_denied_read(listing_of("w/objects/a1")), Errc::kInvalidArgument);
+}
+
+TEST_F(S3StoreTest, ADeniedObjectIsNotMissingIfTheListingIsDenied) {
+    EXPECT_EQ(error_of_denied_read(reject_with(403, "AccessDenied")), Errc::kInvalidArgument);
+}
+
+TEST_F(S3StoreTest, ADeniedObjectIsNotMissingIfTheListingIsTruncated) {
+    EXPECT_EQ(error_of_denied_read(listing_of("w/objects/a0", "<IsTruncated>true</IsTruncated>")),
+              Errc::kInvalidArgument);
+}
+
+}  // namespace
+}  // namespace walrus::objectstore::s3
