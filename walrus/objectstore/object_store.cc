@@ -26,11 +26,11 @@ Result<std::string> examine_probe(ObjectStore& store, const std::string& name) {
                                  store.url())};
     const Status repeated = store.put_if_absent(key, kProbeText);
     if (!repeated && repeated.error().code == Errc::kAlreadyExists) return std::string();
-    if (!repeated) return repeated.error();
+    if (!repeated && repeated.error().code != Errc::kUnsupported) return repeated.error();
     return fmt::format(
-        "{} ignores conditional writes (If-None-Match); never start two restores from it at the "
+        "{} {} conditional writes (If-None-Match); never start two restores from it at the "
         "same time",
-        store.url());
+        store.url(), repeated ? "ignores" : "rejects");
 }
 
 }  // namespace

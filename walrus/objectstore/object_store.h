@@ -36,7 +36,7 @@ public:
     // Stores the whole object durably, or nothing.
     virtual Status put(const std::string& key, std::string_view bytes) = 0;
     // Like put(), but fails with kAlreadyExists if the key exists.  That can be the result of this
-    // call's own earlier attempt.
+    // call's own earlier attempt.  kUnsupported: the store rejects conditional writes.
     virtual Status put_if_absent(const std::string& key, std::string_view bytes) = 0;
     // kNotFound: there is no such object.
     virtual Result<std::string> get_whole(const std::string& key) = 0;
@@ -64,7 +64,7 @@ Result<std::vector<std::string>> list_all(ObjectStore& store, const std::string&
 Status remove_all(ObjectStore& store, const std::vector<std::string>& keys);
 
 // Writes, reads, lists and deletes the small object "probes/NAME".  The error names the step that
-// failed.  Returns a warning if the store works but ignores conditional writes, and otherwise "".
+// failed.  Returns a warning if the store works but lacks conditional writes, and otherwise "".
 Result<std::string> probe(ObjectStore& store, const std::string& name);
 // Returns true for the names that brokers give to probe(): 16 hexadecimal digits and any suffix.
 bool is_probe_name(std::string_view name);

@@ -31,11 +31,13 @@ public:
     std::function<void(std::function<void()> effect)> on_late = [](const auto&) {};
     // It is called after an object was written or deleted.
     std::function<void(const std::string& key)> on_change = [](const auto&) {};
+    bool rejects_conditional_writes = false;
 
     Status put(const std::string& key, std::string_view bytes) override {
         return request(key, [this, key, copy = std::string(bytes)] { store(key, copy); });
     }
     Status put_if_absent(const std::string& key, std::string_view bytes) override {
+        if (rejects_conditional_writes) return Error{Errc::kUnsupported, "no conditional writes"};
         const bool exists = objects_.contains(key);
         WALRUS_RETURN_IF_ERROR(request(key, [this, key, copy = std::string(bytes)] {
             if (!objects_.contains(key)) store(key, copy);

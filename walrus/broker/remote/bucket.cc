@@ -130,7 +130,7 @@ Status check_ownership(objectstore::ObjectStore& store, const BucketClaim& claim
                              store.url(), *last, claim.generation)};
 }
 
-// The first read protects the claim in a store that ignores conditional writes.
+// The first read protects the claim in a store that ignores or rejects conditional writes.
 Status claim_generation(objectstore::ObjectStore& store, const BucketClaim& claim) {
     if (claim.generation > cluster::kLastGeneration)
         return Error{Errc::kResourceExhausted,
@@ -141,6 +141,8 @@ Status claim_generation(objectstore::ObjectStore& store, const BucketClaim& clai
     if (!found && found.error().code != Errc::kNotFound) return found.error();
     if (!found) {
         Status written = store.put_if_absent(key, claim_object(claim));
+        if (!written && written.error().code == Errc::kUnsupported)
+            written = store.put(key, claim_object(claim));
         if (!written && written.error().code != Errc::kAlreadyExists) return written;
     } else if (found->empty()) {
         // A crash during an earlier claim in a directory has left this file.

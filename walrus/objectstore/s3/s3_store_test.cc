@@ -88,5 +88,19 @@ TEST_F(S3StoreTest, ADeniedObjectIsNotMissingIfTheListingIsTruncated) {
               Errc::kInvalidArgument);
 }
 
+TEST_F(S3StoreTest, AProbeWarnsOfAServerThatRejectsConditionalWrites) {
+    server_.Put(".*", [](const httplib::Request& request, httplib::Response& response) {
+        if (request.has_header("if-none-match"))
+            reject_with(501, "NotImplemented")(request, response);
+    });
+    server_.Get("/bucket/w/probes/p", respond_with(206, "Walrus tests this bucket"));
+    server_.Get("/bucket", listing_of("w/probes/p"));
+    server_.Delete(".*", respond_with(204, ""));
+    start();
+    const Result<std::string> warning = probe(*store_, "p");
+    ASSERT_TRUE(warning) << warning.error().message;
+    EXPECT_NE(warning->find("rejects conditional writes"), std::string::npos);
+}
+
 }  // namespace
 }  // namespace walrus::objectstore::s3
