@@ -43,6 +43,15 @@ Rejection parse_rejection(const http::HttpResponse& response) {
     return rejection;
 }
 
+std::uint64_t retry_pause_ms(const Rejection& rejection, int attempts, Random& random) {
+    constexpr std::uint64_t kFirstBackoffMs = 100;
+    // Cloudflare R2 allows one write per key in this period.
+    constexpr std::uint64_t kRateLimitPeriodMs = 1'000;
+    const std::uint64_t backoff_ms = kFirstBackoffMs << (attempts - 1);
+    const std::uint64_t pause_ms = backoff_ms / 2 + random.below(backoff_ms);
+    return rejection.status == 429 ? kRateLimitPeriodMs + pause_ms : pause_ms;
+}
+
 bool Rejection::is_transient() const {
     return (status >= 500 && status != 501) || status == 429 || status == 409 ||
            code == "RequestTimeout" || code == "BadDigest";

@@ -4,6 +4,7 @@
 #include <string>
 #include <string_view>
 
+#include "walrus/base/random.h"
 #include "walrus/http/http_client.h"
 
 namespace walrus::objectstore::s3 {
@@ -22,5 +23,7 @@ struct Rejection {
 };
 
 Rejection parse_rejection(const http::HttpResponse& response);
+// Returns how long to wait after `attempts` failed attempts, of which the last got `rejection`.
+std::uint64_t retry_pause_ms(const Rejection& rejection, int attempts, Random& random);
 
 }  // namespace walrus::objectstore::s3

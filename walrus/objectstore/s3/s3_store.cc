@@ -16,7 +16,6 @@ namespace walrus::objectstore::s3 {
 namespace {
 
 constexpr int kAttempts = 4;
-constexpr std::uint64_t kFirstBackoffMs = 100;
 // No further attempt begins this long after the first.
 constexpr std::uint64_t kRetryPeriodNs = 20'000'000'000;
 
@@ -178,8 +177,7 @@ Result<http::HttpResponse> S3Store::execute(Operation operation) {
         operation.headers.try_emplace("content-type", "application/octet-stream");
     }
     const std::uint64_t deadline_ns = clock_.monotonic_ns() + kRetryPeriodNs;
-    std::uint64_t backoff_ms = kFirstBackoffMs;
-    for (int attempts = 1;; ++attempts, backoff_ms *= 2) {
+    for (int attempts = 1;; ++attempts) {
         FailedAttempt failed;
         Result<http::HttpResponse> response = attempt(operation, failed);
         if (response) return response;
@@ -190,7 +188,7 @@ Result<http::HttpResponse> S3Store::execute(Operation operation) {
             return failure(operation, Errc::kNotFound,
                            "a listing shows that the object does not exist");
         if (!failed.may_retry || attempts == kAttempts || clock_.monotonic_ns() >= deadline_ns ||
-            !http_.pause(backoff_ms / 2 + random_.below(backoff_ms)))
+            !http_.pause(retry_pause_ms(failed.rejection, attempts, random_)))
             return failure(operation, response.error().code, response.error().message);
     }
 }

@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <thread>
 
+#include "walrus/objectstore/s3/s3_errors.h"
 #include "walrus/testing/sim_clock.h"
 #include "walrus/testing/sim_env.h"
 
@@ -100,6 +101,14 @@ TEST_F(S3StoreTest, AProbeWarnsOfAServerThatRejectsConditionalWrites) {
     const Result<std::string> warning = probe(*store_, "p");
     ASSERT_TRUE(warning) << warning.error().message;
     EXPECT_NE(warning->find("rejects conditional writes"), std::string::npos);
+}
+
+TEST(S3Retry, OnlyARateLimitDelaysTheNextAttemptByASecond) {
+    SeededRandom random(1);
+    for (const int attempts : {1, 2, 3}) {
+        EXPECT_GT(retry_pause_ms({.status = 429}, attempts, random), 1'000U);
+        EXPECT_LT(retry_pause_ms({.status = 500}, attempts, random), 600U);
+    }
 }
 
 }  // namespace
