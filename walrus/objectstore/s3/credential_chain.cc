@@ -8,6 +8,7 @@
 #include <pugixml.hpp>
 
 #include "walrus/base/printable.h"
+#include "walrus/base/thread_name.h"
 #include "walrus/http/url.h"
 
 namespace walrus::objectstore::s3 {
@@ -16,6 +17,8 @@ namespace {
 // Credentials are renewed this long before they expire.  Keys in files are read again this often.
 constexpr std::uint64_t kRenewalLeadMs = 300'000;
 constexpr std::uint64_t kRenewalRetryMs = 1'000;
+// Credentials with less time left could expire before a request reaches the server.
+constexpr std::uint64_t kExpiryMarginMs = 1'000;
 
 // Parses a time such as "2026-01-31T12:00:00Z".  Returns UINT64_MAX for anything else.
 std::uint64_t parse_expiration_ms(const std::string& text) {
@@ -50,23 +53,21 @@ Result<Credentials> parse_json_credentials(const Result<std::string>& body, std:
 }  // namespace
 
 Result<Credentials> CredentialChain::get() {
-    const std::scoped_lock lock(mutex_);
-    const auto now_ms = [this] { return clock_.monotonic_ns() / 1'000'000; };
-    if (now_ms() >= renew_at_ms_) {
-        Result<Credentials> loaded = load();
-        renew_at_ms_ = now_ms() + kRenewalRetryMs;
-        if (loaded) {
-            const std::uint64_t left_ms =
-                loaded->expires_ms - std::min(loaded->expires_ms, clock_.wall_ms());
-            renew_at_ms_ += loaded->expires_ms == UINT64_MAX
-                                ? kRenewalLeadMs
-                                : left_ms - std::min(left_ms / 2, kRenewalLeadMs);
-            current_ = *std::move(loaded);
+    std::unique_lock lock(mutex_);
+    if (!is_renewing_ && clock_.monotonic_ns() / 1'000'000 >= renew_at_ms_) {
+        is_renewing_ = true;
+        if (has_valid_temporary_credentials()) {
+            renewal_ = std::jthread([this] {
+                set_thread_name("aws-credentials");
+                renew();
+            });
         } else {
-            last_error_ = loaded.error();
-            if (current_ && current_->expires_ms <= clock_.wall_ms()) current_.reset();
+            lock.unlock();
+            renew();
+            lock.lock();
         }
     }
+    renewed_.wait(lock, [this] { return !is_renewing_ || has_valid_temporary_credentials(); });
     if (current_) return *current_;
     return last_error_;
 }
@@ -74,6 +75,37 @@ Result<Credentials> CredentialChain::get() {
 void CredentialChain::expire() {
     const std::scoped_lock lock(mutex_);
     renew_at_ms_ = 0;
+    is_rejected_ = true;
+}
+
+void CredentialChain::renew_early() {
+    const std::scoped_lock lock(mutex_);
+    renew_at_ms_ = 0;
+}
+
+bool CredentialChain::has_valid_temporary_credentials() const {
+    return current_ && !is_rejected_ && current_->expires_ms != UINT64_MAX &&
+           current_->expires_ms > clock_.wall_ms() + kExpiryMarginMs;
+}
+
+void CredentialChain::renew() {
+    Result<Credentials> loaded = load();
+    const std::scoped_lock lock(mutex_);
+    renew_at_ms_ = clock_.monotonic_ns() / 1'000'000 + kRenewalRetryMs;
+    if (loaded) {
+        const std::uint64_t left_ms =
+            loaded->expires_ms - std::min(loaded->expires_ms, clock_.wall_ms());
+        renew_at_ms_ += loaded->expires_ms == UINT64_MAX
+                            ? kRenewalLeadMs
+                            : left_ms - std::min(left_ms / 2, kRenewalLeadMs);
+        current_ = *std::move(loaded);
+    } else {
+        last_error_ = loaded.error();
+        if (current_ && current_->expires_ms <= clock_.wall_ms()) current_.reset();
+    }
+    is_renewing_ = false;
+    is_rejected_ = false;
+    renewed_.notify_all();
 }
 
 Result<Credentials> CredentialChain::load() {

@@ -70,6 +70,7 @@ public:
           http_(settings_.ca_file, "object_store_ca"),
           credentials_(config_, http_, clock, settings_.region),
           region_(settings_.region) {}
+    ~S3Store() override { http_.cancel(); }
 
     Status put(const std::string& key, std::string_view bytes) override {
         return write(key, bytes, {});
@@ -162,7 +163,10 @@ Result<http::HttpResponse> S3Store::attempt(const Operation& operation, FailedAt
     const Rejection rejection = parse_rejection(*response);
     failed.rejection = rejection;
     failed.may_retry = rejection.is_transient() || rejection.has_expired_credentials();
-    if (rejection.has_expired_credentials() || rejection.status == 403) credentials_.expire();
+    if (rejection.is_access_denied())
+        credentials_.renew_early();
+    else if (rejection.has_expired_credentials() || rejection.status == 403)
+        credentials_.expire();
     if (is_region(rejection.region) && rejection.region != region) {
         const MutexLock lock(mutex_);
         region_ = rejection.region;

@@ -4,7 +4,10 @@
 #include <gtest/gtest.h>
 #include <httplib.h>
 
+#include <atomic>
+#include <chrono>
 #include <cstdlib>
+#include <future>
 #include <thread>
 
 #include "walrus/objectstore/s3/s3_errors.h"
@@ -109,6 +112,73 @@ TEST(S3Retry, OnlyARateLimitDelaysTheNextAttemptByASecond) {
         EXPECT_GT(retry_pause_ms({.status = 429}, attempts, random), 1'000U);
         EXPECT_LT(retry_pause_ms({.status = 500}, attempts, random), 600U);
     }
+}
+
+// The Security Token Service issues the session token "first" for an hour.  Later requests hang
+// until `release_` is set, and get "second".  A read returns the token that has signed it.
+class CredentialRenewalTest : public S3StoreTest {
+protected:
+    static constexpr std::uint64_t kMinuteMs = 60'000;
+
+    void SetUp() override {
+        ASSERT_NO_FATAL_FAILURE(S3StoreTest::SetUp());
+        server_.Post("/sts", [this](const httplib::Request&, httplib::Response& response) {
+            const bool is_first = ++sts_requests_ == 1;
+            if (!is_first) released_.wait_for(std::chrono::seconds(10));
+            response.body = is_first ? credentials("first", "2023-11-14T23:13:20Z")
+                                     : credentials("second", "2099-01-01T00:00:00Z");
+        });
+        server_.Get("/bucket/w/objects/a",
+                    [](const httplib::Request& request, httplib::Response& response) {
+                        response.body = request.get_header_value("x-amz-security-token");
+                    });
+        server_.Get("/bucket/w/objects/revoked", reject_with(403, "InvalidAccessKeyId"));
+        server_.Get(".*", reject_with(403, "AccessDenied"));
+        disk_.write_file("/token", as_bytes(std::string_view("web-token")));
+        start({{"AWS_WEB_IDENTITY_TOKEN_FILE", "/token"}});
+        ASSERT_EQ(token_in_use(), "first");
+    }
+    void TearDown() override {
+        S3StoreTest::TearDown();
+        listener_ = {};
+    }
+    static std::string credentials(const std::string& token, const std::string& expiration) {
+        return "<Response><AssumeRoleWithWebIdentityResult><Credentials><AccessKeyId>key"
+               "</AccessKeyId><SecretAccessKey>secret</SecretAccessKey><SessionToken>" +
+               token + "</SessionToken><Expiration>" + expiration +
+               "</Expiration></Credentials></AssumeRoleWithWebIdentityResult></Response>";
+    }
+    std::string token_in_use() { return store_->get_whole("objects/a").value_or("none"); }
+
+    std::atomic<int> sts_requests_ = 0;
+    std::promise<void> release_;
+    std::shared_future<void> released_ = release_.get_future();
+};
+
+TEST_F(CredentialRenewalTest, AHangingRenewalDelaysNoRequestWhileTheCredentialsAreValid) {
+    clock_.advance_ms(56 * kMinuteMs);
+    const std::uint64_t deadline_ns = system_clock().monotonic_ns() + 10'000'000'000;
+    while (sts_requests_ < 2 && system_clock().monotonic_ns() < deadline_ns)
+        ASSERT_EQ(token_in_use(), "first");
+    EXPECT_EQ(sts_requests_, 2);
+    EXPECT_FALSE(store_->get_whole("objects/denied"));
+    EXPECT_EQ(token_in_use(), "first");
+    clock_.advance_ms(4 * kMinuteMs);
+    release_.set_value();
+    EXPECT_EQ(token_in_use(), "second");
+    EXPECT_EQ(sts_requests_, 2);
+}
+
+TEST_F(CredentialRenewalTest, ExpiredCredentialsAreRenewedBeforeTheNextRequest) {
+    release_.set_value();
+    clock_.advance_ms(60 * kMinuteMs);
+    EXPECT_EQ(token_in_use(), "second");
+}
+
+TEST_F(CredentialRenewalTest, RejectedCredentialsAreRenewedBeforeTheNextRequest) {
+    release_.set_value();
+    EXPECT_FALSE(store_->get_whole("objects/revoked"));
+    EXPECT_EQ(token_in_use(), "second");
 }
 
 }  // namespace
