@@ -5,6 +5,6 @@ walrus_room(objectstore COLD
   DEPS    walrus::base walrus::env
   PRIVATE_DEPS fmt::fmt nlohmann_json::nlohmann_json OpenSSL::Crypto PkgConfig::pugixml
           walrus::http
-  TESTS   object_store_test.cc s3/s3_store_test.cc
+  TESTS   object_store_test.cc s3/aws_config_test.cc s3/s3_store_test.cc
   TEST_DEPS walrus::testing walrus::http walrus::httplib
 )

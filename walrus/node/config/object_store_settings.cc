@@ -30,7 +30,7 @@ std::vector<Setting> bucket_settings() {
         text<&Config::object_store_endpoint>(
             "object_store_endpoint", "URL",
             "Address of an S3-compatible server, such as https://minio.example:9000. Without it, "
-            "AWS_ENDPOINT_URL or else Amazon S3 is used."),
+            "AWS_ENDPOINT_URL, the AWS profile's endpoint_url or else Amazon S3 is used."),
         text<&Config::object_store_region>(
             "object_store_region", "REGION",
             "Region for which requests are signed. Without it, AWS_REGION, the AWS profile or the "

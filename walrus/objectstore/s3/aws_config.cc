@@ -20,6 +20,11 @@ std::string trimmed(std::string_view text) {
     return std::string(text.substr(0, text.find_last_not_of(kBlank) + 1));
 }
 
+std::string upper_case(std::string text) {
+    for (char& c : text) c = static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
+    return text;
+}
+
 }  // namespace
 
 std::string AwsConfig::variable(std::string_view name) const {
@@ -41,6 +46,35 @@ http::Fields AwsConfig::profile() const {
     return keys;
 }
 
+// The order is that of the AWS SDKs.  Unlike there, ignore_configured_endpoint_urls spares the
+// environment's endpoints, so that a broker that relies on them is never redirected to Amazon.
+Result<std::string> AwsConfig::endpoint_url(const std::string& service) const {
+    std::string url = variable("AWS_ENDPOINT_URL_" + upper_case(service));
+    if (url.empty()) url = variable("AWS_ENDPOINT_URL");
+    if (!url.empty()) return url;
+    http::Fields keys = profile();
+    std::string ignores = variable("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS");
+    if (ignores.empty()) ignores = keys["ignore_configured_endpoint_urls"];
+    if (upper_case(ignores) == "TRUE") return std::string();
+    if (keys["services"].empty()) return keys["endpoint_url"];
+    http::Fields services;
+    read_section("AWS_CONFIG_FILE", "config", "services " + keys["services"], services);
+    if (services.empty())
+        return Error{Errc::kInvalidArgument,
+                     fmt::format("the AWS profile '{}' names the section [services {}], which is "
+                                 "missing or empty; add that section to the AWS config file",
+                                 profile_name(), keys["services"])};
+    url = services[service + ".endpoint_url"];
+    return url.empty() ? keys["endpoint_url"] : url;
+}
+
+Result<std::string> AwsConfig::sts_url(const std::string& region) const {
+    Result<std::string> url = endpoint_url("sts");
+    if (!url || !url->empty()) return url;
+    return fmt::format("https://sts.{}.amazonaws.com{}/", region,
+                       region.starts_with("cn-") ? ".cn" : "");
+}
+
 Result<std::string> AwsConfig::read_token(const std::string& path) const {
     const auto content = env::read_whole(disk_, path, kConfigFileBytes);
     if (!content) return content.error();
@@ -53,17 +87,29 @@ void AwsConfig::read_section(std::string_view name, std::string_view default_fil
     if (path.empty()) path = fmt::format("{}/.aws/{}", variable("HOME"), default_file);
     std::istringstream lines(env::read_whole(disk_, path, kConfigFileBytes).value_or(""));
     bool is_inside = false;
+    std::string parent;  // It is the last outer key, if that key has no value.
+    std::size_t parent_indent = 0;
     for (std::string line; std::getline(lines, line);) {
+        const std::size_t indent = line.find_first_not_of(" \t");
         line = trimmed(line);
-        if (line.starts_with('['))
+        if (line.starts_with('[')) {
             is_inside = trimmed(line.substr(1, line.find(']') - 1)) == section;
+            parent.clear();
+        }
         const std::size_t sign = line.find('=');
         if (!is_inside || sign == std::string::npos || line.starts_with('#') ||
             line.starts_with(';'))
             continue;
         std::string key = trimmed(line.substr(0, sign));
         for (char& c : key) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-        keys[key] = trimmed(line.substr(sign + 1));
+        const std::string value = trimmed(line.substr(sign + 1));
+        if (!parent.empty() && indent > parent_indent) {
+            keys[fmt::format("{}.{}", parent, key)] = value;
+            continue;
+        }
+        keys[key] = value;
+        parent = value.empty() ? key : "";
+        parent_indent = indent;
     }
 }
 

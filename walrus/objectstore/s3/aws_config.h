@@ -20,11 +20,17 @@ public:
     std::string profile_name() const;
     // Returns the keys of the profile.  The credentials file overrides the config file.
     http::Fields profile() const;
+    // Returns the endpoint that the environment or the profile gives to `service`, such as "s3",
+    // or "".  kInvalidArgument: the profile names a services section that does not exist.
+    Result<std::string> endpoint_url(const std::string& service) const;
+    // Returns the configured endpoint of the Security Token Service, or else Amazon's.
+    Result<std::string> sts_url(const std::string& region) const;
     // Returns the content of a token file without the surrounding white space.
     Result<std::string> read_token(const std::string& path) const;
 
 private:
     // Adds the keys of one section of the file that `name` or else `default_file` selects.
+    // A key that is indented below "PARENT =" gets the name "PARENT.KEY".
     void read_section(std::string_view name, std::string_view default_file,
                       const std::string& section, http::Fields& keys) const;
 

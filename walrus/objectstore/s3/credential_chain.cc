@@ -157,10 +157,8 @@ Result<Credentials> CredentialChain::from_web_identity(const std::string& token_
     if (!token)
         return Error{Errc::kIo, fmt::format("cannot read AWS_WEB_IDENTITY_TOKEN_FILE: {}",
                                             token.error().message)};
-    std::string url = config_.variable("AWS_ENDPOINT_URL_STS");
-    if (url.empty())
-        url = fmt::format("https://sts.{}.amazonaws.com{}/", region_,
-                          region_.starts_with("cn-") ? ".cn" : "");
+    const Result<std::string> url = config_.sts_url(region_);
+    if (!url) return url.error();
     const std::string session = config_.variable("AWS_ROLE_SESSION_NAME");
     const std::string form =
         http::query_string({{"Action", "AssumeRoleWithWebIdentity"},
@@ -169,7 +167,7 @@ Result<Credentials> CredentialChain::from_web_identity(const std::string& token_
                             {"Version", "2011-06-15"},
                             {"WebIdentityToken", *token}});
     const auto body =
-        request("the Security Token Service", {.method = "POST", .url = url, .body = form});
+        request("the Security Token Service", {.method = "POST", .url = *url, .body = form});
     if (!body) return body.error();
     pugi::xml_document document;
     document.load_buffer(body->data(), body->size());

@@ -344,19 +344,21 @@ Result<std::unique_ptr<ObjectStore>> make_store(const Location& location, const 
     if (http::uri_encode(options.kms_key_id, ":/") != options.kms_key_id)
         return Error{Errc::kInvalidArgument,
                      "object_store_kms_key_id: must be the id, the alias or the ARN of a key"};
-    const std::string url = first_given({options.endpoint, config.variable("AWS_ENDPOINT_URL_S3"),
-                                         config.variable("AWS_ENDPOINT_URL")});
-    if (!url.empty()) {
-        const Result<Endpoint> endpoint = parse_endpoint(url);
+    const Result<std::string> url =
+        options.endpoint.empty() ? config.endpoint_url("s3") : options.endpoint;
+    if (!url) return url.error();
+    if (!url->empty()) {
+        const Result<Endpoint> endpoint = parse_endpoint(*url);
         if (!endpoint)
             return Error{Errc::kInvalidArgument,
-                         "object_store_endpoint (AWS_ENDPOINT_URL): " + endpoint.error().message};
+                         "object_store_endpoint (AWS_ENDPOINT_URL, the profile's endpoint_url): " +
+                             endpoint.error().message};
         settings.endpoint = *endpoint;
     }
     // Amazon's certificates do not cover bucket names with dots.
     const bool suits_host_name = location.bucket.find_first_of("._") == std::string::npos;
     settings.is_virtual_hosted = options.addressing == Addressing::kAuto
-                                     ? url.empty() && suits_host_name
+                                     ? url->empty() && suits_host_name
                                      : options.addressing == Addressing::kVirtual;
     return std::unique_ptr<ObjectStore>(
         std::make_unique<S3Store>(std::move(settings), std::move(config), clock, random));
