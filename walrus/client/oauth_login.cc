@@ -23,6 +23,8 @@ constexpr const char* kSecretProperty = "sasl.oauthbearer.client.secret";
 constexpr const char* kScopeProperty = "sasl.oauthbearer.scope";
 constexpr const char* kExtensionsProperty = "sasl.oauthbearer.extensions";
 constexpr const char* kCaProperty = "https.ca.location";
+// librdkafka has no property for this parameter.
+constexpr const char* kAudienceProperty = "sasl.oauthbearer.audience";
 
 // Reads the words "name=encoded-value".  A later one replaces an earlier one.
 std::optional<OAuthLogin> decode_login(const std::string& stored) {
@@ -30,7 +32,7 @@ std::optional<OAuthLogin> decode_login(const std::string& stored) {
     for (const std::string& word : split_words(stored))
         values[word.substr(0, word.find('='))] = http::uri_decode(word.substr(word.find('=') + 1));
     OAuthLogin login{{values[kUrlProperty], values[kIdProperty], values[kSecretProperty],
-                      values[kScopeProperty], values[kCaProperty]}};
+                      values[kScopeProperty], values[kCaProperty], values[kAudienceProperty]}};
     if (login.credentials.token_url.empty() && login.credentials.client_id.empty())
         return std::nullopt;
     std::istringstream list(values[kExtensionsProperty]);
@@ -59,9 +61,9 @@ void refresh_token(rd_kafka_t* handle, const char* stored, void* /*opaque*/) {
 }  // namespace
 
 bool is_oauth_property(std::string_view name) {
-    constexpr std::array<std::string_view, 7> kNames = {
+    constexpr std::array<std::string_view, 8> kNames = {
         kMethodProperty, kUrlProperty,        kIdProperty, kSecretProperty,
-        kScopeProperty,  kExtensionsProperty, kCaProperty};
+        kScopeProperty,  kExtensionsProperty, kCaProperty, kAudienceProperty};
     return std::ranges::count(kNames, name) > 0;
 }
 

@@ -49,6 +49,7 @@ Result<AccessToken> request_token(const ClientCredentials& credentials, std::uin
                        "sasl.oauthbearer.token.endpoint.url must be an http or https URL");
     http::Fields form = {{"grant_type", "client_credentials"}};
     if (!credentials.scope.empty()) form["scope"] = credentials.scope;
+    if (!credentials.audience.empty()) form["audience"] = credentials.audience;
     const std::string body = http::query_string(form);
     const std::string basic =
         protocol::base64_encode(http::uri_encode(credentials.client_id) + ":" +
@@ -74,8 +75,8 @@ Result<AccessToken> request_token(const ClientCredentials& credentials, std::uin
             Errc::kInvalidArgument,
             fmt::format(
                 "the provider responded with status {} and no token (error: {}); check the "
-                "URL, sasl.oauthbearer.client.id, sasl.oauthbearer.client.secret and "
-                "sasl.oauthbearer.scope",
+                "URL, sasl.oauthbearer.client.id, sasl.oauthbearer.client.secret, "
+                "sasl.oauthbearer.scope and sasl.oauthbearer.audience",
                 response->status,
                 shown(member(document, document.contains("error_description") ? "error_description"
                                                                               : "error"))));

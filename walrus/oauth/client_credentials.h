@@ -16,6 +16,7 @@ struct ClientCredentials {
     std::string client_secret = {};
     std::string scope = {};
     std::string ca_file = {};
+    std::string audience = {};  // Auth0 requires this parameter, which RFC 6749 does not have.
 
     auto operator<=>(const ClientCredentials&) const = default;
 };

@@ -123,6 +123,16 @@ class OAuth(ServerCase):
         consumer = self.cli("consume", "jobs", "--from", "beginning", "-n", str(len(lines)))
         self.assertEqual(consumer.communicate(timeout=PATIENCE_S)[0].split(), lines)
 
+    def test_the_cli_requests_an_audience_only_if_it_has_one(self):
+        self.serve()
+        audience = "https://walrus.example/?a=b&c"
+        for flags in ((), ("-X", f"sasl.oauthbearer.audience={audience}")):
+            listing = self.cli(*flags, "topics", "list")
+            errors = listing.communicate(timeout=PATIENCE_S)[1]
+            self.assertEqual(listing.returncode, 0, errors)
+        self.assertEqual([form.get("audience") for form in self.provider.token_forms],
+                         [None, [audience]])
+
     def test_the_cli_reports_a_rejected_token(self):
         self.serve("--sasl-oauthbearer-sub-claim-name=absent")
         listing = self.cli("topics", "list")

@@ -7,6 +7,7 @@ import threading
 import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
+from urllib.parse import parse_qs
 
 CLIENT_ID, CLIENT_SECRET = "billing", "test-secret"
 
@@ -25,12 +26,15 @@ class IdentityProvider:
         self.directory = Path(directory)
         self.keys: list[dict[str, str]] = []
         self.is_down, self.lifetime_s, self.issued = False, 600, 0
+        self.token_forms: list[dict[str, list[str]]] = []  # One for each request for a token.
         self.rotate()
         provider = self
 
         class Handler(BaseHTTPRequestHandler):
             def do_GET(self) -> None:
-                self.rfile.read(int(self.headers.get("Content-Length", 0)))
+                form = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()
+                if self.path == "/token":
+                    provider.token_forms.append(parse_qs(form, keep_blank_values=True))
                 status, document = provider.respond(self.path, self.headers.get("Authorization"))
                 body = json.dumps(document).encode()
                 self.send_response(status)
