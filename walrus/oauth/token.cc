@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "walrus/base/printable.h"
+#include "walrus/base/text.h"
 #include "walrus/oauth/json.h"
 
 namespace walrus::oauth {
@@ -44,13 +45,19 @@ bool is_one_of(const Json& value, const std::vector<std::string>& expected) {
     return value.is_string() && std::ranges::count(expected, value.get<std::string>()) > 0;
 }
 
-Status check_audience(const Json& audience, const std::vector<std::string>& expected) {
+Status check_audience(const Json& claims, const TokenRules& rules) {
+    const std::vector<std::string>& expected = rules.audiences;
+    const Json& audience = member(claims, rules.audience_claim);
     const auto is_expected = [&](const Json& each) { return is_one_of(each, expected); };
     if (expected.empty() || is_expected(audience) ||
         (audience.is_array() && std::any_of(audience.begin(), audience.end(), is_expected)))
         return {};
-    return invalid_token(fmt::format("its aud is {}, but sasl_oauthbearer_expected_audience is {}",
-                                     shown(audience), shown(expected)));
+    // Only the scopes are a list with spaces as separators (RFC 8693, section 4.2).
+    if (rules.audience_claim == rules.scope_claim &&
+        std::ranges::any_of(split_words(text_member(claims, rules.scope_claim)), is_expected))
+        return {};
+    return invalid_token(fmt::format("its {} is {}, but sasl_oauthbearer_expected_audience is {}",
+                                     rules.audience_claim, shown(audience), shown(expected)));
 }
 
 // Returns how far the time of a claim lies in the future.
@@ -105,7 +112,7 @@ Result<TokenIdentity> check_claims(const Json& claims, const TokenRules& rules,
         return invalid_token(
             fmt::format("its iss is {}, but sasl_oauthbearer_expected_issuer is {}",
                         shown(member(claims, "iss")), shown(rules.issuers)));
-    WALRUS_RETURN_IF_ERROR(check_audience(member(claims, "aud"), rules.audiences));
+    WALRUS_RETURN_IF_ERROR(check_audience(claims, rules));
     const Result<std::uint64_t> lifetime_ms = remaining_ms(claims, rules, wall_ms);
     if (!lifetime_ms) return lifetime_ms.error();
     const Json& scope = member(claims, rules.scope_claim);

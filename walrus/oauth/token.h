@@ -16,6 +16,7 @@ inline constexpr std::size_t kMaxTokenBytes = 64 << 10;
 struct TokenRules {
     std::vector<std::string> issuers = {};    // If there is none, the issuer is not checked.
     std::vector<std::string> audiences = {};  // If there is none, the audience is not checked.
+    std::string audience_claim = "aud";
     std::string subject_claim = "sub";
     std::string scope_claim = "scope";
     std::string principal_prefix = {};

@@ -63,6 +63,21 @@ TEST_F(TokenTest, EveryAlgorithmVerifiesItsOwnSignaturesOnly) {
     }
 }
 
+TEST_F(TokenTest, AnotherClaimCanReplaceTheAudience) {
+    rules_.audience_claim = "client_id";
+    EXPECT_EQ(rejection(token(R"({"aud":null,"client_id":"walrus"})")), "accepted");
+    EXPECT_THAT(rejection(token()), HasSubstr("its client_id is missing"));
+    EXPECT_THAT(rejection(token(R"({"client_id":"not walrus"})")), HasSubstr("its client_id is"));
+}
+
+TEST_F(TokenTest, OneWholeScopeCanReplaceTheAudience) {
+    const std::string scoped = token(R"({"aud":null,"scope":"mail walrus"})");
+    EXPECT_THAT(rejection(scoped), HasSubstr("its aud is missing"));
+    rules_.audience_claim = "scope";
+    EXPECT_EQ(rejection(scoped), "accepted");
+    EXPECT_THAT(rejection(token(R"({"scope":"mail walrus/a"})")), HasSubstr("its scope is"));
+}
+
 TEST_F(TokenTest, ARejectionNamesTheClaimThatIsWrong) {
     const std::vector<std::pair<const char*, const char*>> cases = {
         {R"({"iss":"v2/"})", R"(its iss is "v2/", but sasl_oauthbearer_expected_issuer is ["v1")"},

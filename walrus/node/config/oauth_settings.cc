@@ -32,6 +32,10 @@ std::vector<Setting> token_settings() {
             "sasl_oauthbearer_expected_audience", "NAME",
             "Names of this cluster at the identity provider, separated by commas. The claim aud "
             "must contain one of them (Kafka: sasl.oauthbearer.expected.audience)."),
+        text<&O::audience_claim>(
+            "sasl_oauthbearer_audience_claim_name", "CLAIM",
+            "Claim of a token that is compared with sasl_oauthbearer_expected_audience. Use scope "
+            "or client_id for a provider whose tokens lack aud, such as Amazon Cognito."),
         text<&O::subject_claim>("sasl_oauthbearer_sub_claim_name", "CLAIM",
                                 "Claim of a token that names the principal (Kafka: "
                                 "sasl.oauthbearer.sub.claim.name)."),
@@ -151,6 +155,8 @@ void check_oauth_settings(const Config& config, std::vector<std::string>& proble
     require(config.client_tls != ClientUse::kOff || oauth.allows_plaintext,
             "client_tls: must be allowed or required for OAUTHBEARER, because a token is a secret; "
             "for a test, set sasl_oauthbearer_allow_plaintext");
+    require(!oauth.audience_claim.empty(),
+            "sasl_oauthbearer_audience_claim_name: must not be empty");
     require(!oauth.subject_claim.empty(), "sasl_oauthbearer_sub_claim_name: must not be empty");
     require(printable(oauth.principal_prefix) == oauth.principal_prefix,
             "sasl_oauthbearer_principal_prefix: must not have control characters");
@@ -160,6 +166,7 @@ void check_oauth_settings(const Config& config, std::vector<std::string>& proble
 oauth::TokenRules token_rules(const OAuthConfig& config) {
     return {.issuers = config.issuers,
             .audiences = config.audiences,
+            .audience_claim = config.audience_claim,
             .subject_claim = config.subject_claim,
             .scope_claim = config.scope_claim,
             .principal_prefix = config.principal_prefix,

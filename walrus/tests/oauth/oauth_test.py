@@ -55,6 +55,11 @@ class OAuth(ServerCase):
         for part in token.split(".")[1:]:
             self.assertNotIn(part, self.server.log())
 
+    def test_a_setting_names_the_claim_with_the_audience(self):
+        self.serve("--sasl-oauthbearer-audience-claim-name=scope")
+        self.assertTrue(self.accepts(self.provider.token(aud=None, scope="mail walrus")))
+        self.assertFalse(self.accepts(self.provider.token(scope="mail")))
+
     def test_a_new_key_works_immediately_and_a_withdrawn_key_stops_working(self):
         self.serve()
         old = self.provider.token()
