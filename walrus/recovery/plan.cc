@@ -50,14 +50,18 @@ public:
         for (auto& [id, partition] : data_.topics) {
             for (auto& [number, segment] : partition.segments) seal(partition, segment);
             raise_leader_epoch(partition);
-            // The lost brokers may have deleted objects that this metadata still lists.
-            cluster::forget_extents(data_, id, {}, index_);
             adapt_config(partition);
             report_.partitions += partition.is_companion() ? 0U : 1U;
         }
-        std::ranges::sort(report_.losses, {}, [](const LostRange& range) {
-            return std::tie(range.topic, range.partition, range.begin);
-        });
+        // The lost brokers may have deleted objects that this metadata still lists, so a partition
+        // is uploaded again unless the bucket has records that the survivors lack.
+        for (const auto& [id, partition] : std::as_const(data_).topics)
+            cluster::forget_extents(data_, id,
+                                    std::min(needed_in_bucket_[id], partition.last().base), index_);
+        for (std::vector<LostRange>* const ranges : {&report_.losses, &report_.in_object_store})
+            std::ranges::sort(*ranges, {}, [](const LostRange& range) {
+                return std::tie(range.topic, range.partition, range.begin);
+            });
     }
 
 private:
@@ -171,16 +175,32 @@ private:
             end = partition->compacted.base + end.value;
         }
         begin = std::max(begin, partition->log_start_offset());
+        const cluster::RemoteLog* const log = data_.remote_log(partition->id);
+        if (log != nullptr && log->find(begin) != nullptr &&
+            begin < std::min(end, log->stable_end())) {
+            const Offset uploaded = std::min(end, log->stable_end());
+            Offset& needed = needed_in_bucket_[partition->id];
+            needed = std::max(needed, log->find(Offset{uploaded.value - 1})->end);
+            add_range(report_.in_object_store, *partition, begin, uploaded, true);
+            // The bucket may have all that an open segment ever had.
+            is_certain = is_certain && (stored.is_companion() || end <= partition->last().base);
+            begin = uploaded;
+        }
+        add_range(report_.losses, *partition, begin, end, is_certain);
+    }
+
+    static void add_range(std::vector<LostRange>& ranges, const Topic& partition, Offset begin,
+                          Offset end, bool is_certain) {
         if (begin >= end) return;
-        const auto name = broker::parse_cluster_topic(partition->name)
-                              .value_or(broker::PartitionName{partition->name});
-        LostRange* last = report_.losses.empty() ? nullptr : &report_.losses.back();
+        const auto name = broker::parse_cluster_topic(partition.name)
+                              .value_or(broker::PartitionName{partition.name});
+        LostRange* last = ranges.empty() ? nullptr : &ranges.back();
         if (last != nullptr && last->topic == name.topic && last->partition == name.partition &&
             last->end == begin.value && last->is_certain == is_certain) {
             last->end = end.value;
             return;
         }
-        report_.losses.push_back(
+        ranges.push_back(
             {std::string(name.topic), name.partition, begin.value, end.value, is_certain});
     }
 
@@ -221,6 +241,7 @@ private:
     const Inventories& survivors_;
     Report& report_;
     const cluster::Index index_;
+    std::map<cluster::TopicId, Offset> needed_in_bucket_;  // The remote logs are kept up to here.
     std::map<cluster::TopicId, const Topic*>
         compacted_from_;  // By the id of the compaction output.
 };

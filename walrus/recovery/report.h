@@ -25,7 +25,8 @@ struct Report {
     std::uint64_t partitions = 0;
     std::uint64_t kept_bytes = 0;
     std::vector<LostRange> losses = {};
-    std::uint64_t lowered_min_in_sync = 0;  // These two count partitions.
+    std::vector<LostRange> in_object_store = {};  // No survivor has these, but they stay readable.
+    std::uint64_t lowered_min_in_sync = 0;        // These two count partitions.
     std::uint64_t cleared_assignments = 0;
     std::uint64_t aborted_transactions = 0;
 };

@@ -94,27 +94,35 @@ Result<std::vector<recovery::BrokerDirectories>> find_survivors(const RecoverArg
     return brokers;
 }
 
-Json recovery_json(const recovery::Report& report) {
+Json ranges_json(const std::vector<recovery::LostRange>& ranges) {
     Json losses = Json::array();
-    for (const recovery::LostRange& range : report.losses)
+    for (const recovery::LostRange& range : ranges)
         losses.push_back({{"topic", range.topic},
                           {"partition", range.partition},
                           {"start_offset", range.begin},
                           {"end_offset", range.end},
                           {"certain", range.is_certain}});
+    return losses;
+}
+
+Json recovery_json(const recovery::Report& report) {
     return {{"survivors", report.survivors},
             {"lost_brokers", report.lost_brokers},
             {"partitions", report.partitions},
             {"kept_bytes", report.kept_bytes},
-            {"losses", losses},
+            {"losses", ranges_json(report.losses)},
+            {"in_object_store", ranges_json(report.in_object_store)},
             {"lowered_min_insync_partitions", report.lowered_min_in_sync},
             {"cleared_assignments", report.cleared_assignments},
             {"aborted_transactions", report.aborted_transactions}};
 }
 
 void print_recovery_report(const Context& context, const recovery::Report& report) {
-    if (!report.losses.empty()) {
+    if (!report.losses.empty() || !report.in_object_store.empty()) {
         Table table({"TOPIC", "PARTITION>", "FIRST OFFSET>", "LAST OFFSET>", "RECORDS"});
+        for (const recovery::LostRange& range : report.in_object_store)
+            table.add({range.topic, std::to_string(range.partition), std::to_string(range.begin),
+                       std::to_string(range.end - 1), "kept: only in the object store"});
         for (const recovery::LostRange& range : report.losses)
             table.add({range.topic, std::to_string(range.partition), std::to_string(range.begin),
                        std::to_string(range.end - 1),
