@@ -25,7 +25,7 @@ walrus_room(broker
           remote/bucket.h remote/checkpoint_format.h remote/object_format.h remote/remote_context.h
           remote/remote_status.h remote/remote_storage.h remote/restore.h remote/uploader.h
           remote/checkpoint_writer.h remote/cleaner.h remote/cluster_cut.h remote/object_filler.h
-          remote/tiering_plan.h
+          remote/tiering_plan.h remote/bucket_owner.h remote/location_check.h remote/offloader.h
           share/share_config.h share/share_context.h share/share_coordinator.h share/share_group.h
           share/share_groups.h share/share_options.h share/share_request.h share/share_sessions.h
           share/state_writer.h groups/group_operations.h
@@ -65,6 +65,7 @@ walrus_room(broker
           remote/object_filler.cc remote/object_format.cc remote/object_rewrite.cc
           remote/partition_cuts.cc remote/remote_context.cc remote/remote_reader.cc
           remote/remote_storage.cc remote/restore.cc remote/tiering_plan.cc remote/uploader.cc
+          remote/bucket_owner.cc remote/location_check.cc remote/offloader.cc
           topics/remote_configs.cc
           share/batch_run.cc share/dead_letters.cc share/delivery_window.cc share/share_config.cc
           share/share_context.cc share/share_coordinator.cc share/share_exchange.cc
@@ -92,6 +93,7 @@ walrus_room(broker
           topics/topics_test.cc topics/topic_admin_test.cc topics/topic_updater_test.cc
           shards/shards_test.cc
           remote/object_format_test.cc remote/tiering_test.cc remote/restore_test.cc
+          remote/bucket_safety_test.cc
           share/share_test.cc groups/group_operations_test.cc cluster_notebook_test.cc
           compaction/lost_outputs_test.cc
           remote/extent_cache_test.cc remote/bucket_test.cc

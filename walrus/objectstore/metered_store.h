@@ -38,6 +38,11 @@ public:
     }
     Result<std::string> get_whole(const std::string& key) override {
         Result<std::string> bytes = store_.get_whole(key);
+        // Brokers poll for such keys, which are usually absent.
+        if (!bytes && bytes.error().code == Errc::kNotFound && key.starts_with("probes/")) {
+            ++counters_.at(kGet).calls;
+            return bytes;
+        }
         const std::size_t size_bytes = bytes ? bytes->size() : 0;
         return count(kGet, std::move(bytes), size_bytes);
     }

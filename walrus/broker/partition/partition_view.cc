@@ -7,6 +7,7 @@
 
 #include "walrus/broker/partition/partition_trim.h"
 #include "walrus/broker/partition/replica_status.h"
+#include "walrus/broker/remote/remote_storage.h"
 #include "walrus/broker/shards/shard_client.h"
 
 namespace walrus::broker {
@@ -119,7 +120,11 @@ PartitionInfo ClusterPartitionView::describe() const {
 }
 
 void ClusterPartitionView::delete_records(Offset offset, StatusCallback done) {
-    trim(offset, 0, std::move(done));
+    if (core_.remote_storage == nullptr) return trim(offset, 0, std::move(done));
+    core_.remote_storage->hold_deletion(
+        place_.topic, [this, kept = shared_from_this(), offset, done = std::move(done)] {
+            trim(offset, 0, done);
+        });
 }
 
 void ClusterPartitionView::expire_records(Offset offset, std::uint64_t config_version,

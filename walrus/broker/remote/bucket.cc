@@ -126,7 +126,8 @@ Status check_ownership(objectstore::ObjectStore& store, const BucketClaim& claim
     return Error{Errc::kFenced,
                  fmt::format("another cluster was restored from {} and has generation {}, so this "
                              "cluster of generation {} no longer uploads or deletes anything; "
-                             "move its clients to the restored cluster, and stop it",
+                             "move its clients to the restored cluster and stop it, or undo the "
+                             "restore with `walrus-cli cluster object-store --take-back`",
                              store.url(), *last, claim.generation)};
 }
 

@@ -12,6 +12,7 @@
 #include "walrus/broker/remote/object_format.h"
 #include "walrus/broker/remote/tiering_plan.h"
 #include "walrus/cluster/metadata/share_state.h"
+#include "walrus/cluster/metadata/topics/topic_lookup.h"
 
 namespace walrus::broker {
 namespace {
@@ -123,6 +124,7 @@ void CheckpointWriter::cut() {
         if (!entries) return end(entries.error());
         pending_ = *std::move(entries);
         partitions_ = pending_.size();
+        for (const auto& [id, entry] : pending_) ++topics_[entry.first_partition].unfinished;
         remind_at_ms_ = announce_at_ms_ = core_.loop.now_ms() + kReminderMs;
         collect(0);
     };
@@ -133,24 +135,33 @@ void CheckpointWriter::cut() {
 // --- partitions ---
 
 void CheckpointWriter::collect(cluster::TopicId next) {
-    const std::size_t full_bytes = manifest_.entries.size() + kCheckpointStepBytes;
     auto at = pending_.lower_bound(next);
-    for (std::size_t i = 0; i < kCheckpointStepEntries && at != pending_.end() &&
-                            manifest_.entries.size() < full_bytes;
-         ++i) {
-        const Result<bool> is_finished = add_partition(at->second);
+    for (std::size_t i = 0, bytes = 0;
+         i < kCheckpointStepEntries && at != pending_.end() && bytes < kCheckpointStepBytes; ++i) {
+        PendingTopic& whole = topics_.at(at->second.first_partition);
+        const std::size_t earlier_bytes = whole.entries.size();
+        const Result<bool> is_finished = add_partition(at->second, whole);
         if (!is_finished) return end(is_finished.error());
+        bytes += whole.entries.size() - earlier_bytes;
+        if (*is_finished && --whole.unfinished == 0) {
+            if (!whole.is_deleted) manifest_.entries += whole.entries;
+            topics_.erase(at->second.first_partition);
+        }
         at = *is_finished ? pending_.erase(at) : std::next(at);
     }
     if (at == pending_.end()) return flush([this] { end_round(); });
     flush([this, next = at->first] { collect(next); });
 }
 
-Result<bool> CheckpointWriter::add_partition(CutEntry& entry) {
+Result<bool> CheckpointWriter::add_partition(CutEntry& entry, PendingTopic& whole) {
     const PartitionCut& cut = entry.cut;
     const cluster::Topic* const topic = core_.topic(cut.topic);
-    if (topic == nullptr) return true;
     const cluster::ClusterData& data = core_.state().data();
+    const cluster::TopicRecord* const record =
+        topic == nullptr ? nullptr : cluster::record_of(data, *topic).record;
+    // The cut lacks the partitions that it has reached after the deletion began.
+    if (topic == nullptr || (record != nullptr && record->is_deleting)) whole.is_deleted = true;
+    if (whole.is_deleted) return true;
     const LedPartition view{*topic, data.remote_log(topic->id)};
     CheckpointPartition& partition = entry.partition;
     partition.end = cut.end;
@@ -183,9 +194,9 @@ Result<bool> CheckpointWriter::add_partition(CutEntry& entry) {
     for (CheckpointNote& note : entry.share_states) {
         if (note.name.starts_with(cluster::kShareStateNotes))
             note.text = restorable_share_state(note.text, partition.end);
-        append_entry(manifest_.entries, std::move(note));
+        append_entry(whole.entries, std::move(note));
     }
-    append_entry(manifest_.entries, std::move(partition));
+    append_entry(whole.entries, std::move(partition));
     return true;
 }
 

@@ -53,8 +53,14 @@ private:
     void cut();
     // Adds the pending partitions whose uploads are complete, one slice at a time.
     void collect(cluster::TopicId next);
+    // A topic enters the checkpoint with all of its partitions, or not at all.
+    struct PendingTopic {
+        std::size_t unfinished = 0;
+        bool is_deleted = false;
+        std::string entries;
+    };
     // Returns true if the partition is finished.
-    Result<bool> add_partition(CutEntry& entry);
+    Result<bool> add_partition(CutEntry& entry, PendingTopic& whole);
     void end_round();
     void add_notes(const std::string& next);
     // Uploads the buffered entries as a part if they are many, and then calls `then`.
@@ -69,6 +75,7 @@ private:
     Manifest manifest_;
     std::shared_ptr<ClusterCut> cut_;
     CutEntries pending_;
+    std::map<cluster::TopicId, PendingTopic> topics_;  // By their first partitions.
     std::size_t partitions_ = 0;
     std::map<cluster::NodeId, UploadCall> reminders_;  // The current round collects them.
     std::uint64_t remind_at_ms_ = 0;

@@ -13,12 +13,13 @@ namespace walrus::broker {
 namespace {
 
 constexpr std::uint64_t kPassesPerSweep = 12;
+constexpr std::uint64_t kFirstSweepRetryMs = 10'000;
 constexpr std::size_t kObjectsPerScan = 10'000;
 constexpr std::size_t kRewritesPerPass = 64;
 
-// Deletes all but the newest `kept` checkpoints, and returns the oldest that remains, or 0.
-Result<CheckpointId> expire_checkpoints(objectstore::ObjectStore& store, const BucketClaim& claim,
-                                        std::size_t kept) {
+// Deletes all but the newest `kept` checkpoints of this generation, and returns all that remain.
+Result<std::set<CheckpointId>> expire_checkpoints(objectstore::ObjectStore& store,
+                                                  const BucketClaim& claim, std::size_t kept) {
     // A checkpoint of a later generation would be listed only after its claim.
     const auto names = objectstore::list_all(store, kCheckpointsFolder);
     if (!names) return names.error();
@@ -29,7 +30,10 @@ Result<CheckpointId> expire_checkpoints(objectstore::ObjectStore& store, const B
             parsed && parsed->kind == RemoteName::Kind::kManifest && !parsed->is_unfinished)
             remaining.insert(parsed->id);
     const CheckpointId newest = remaining.empty() ? 0 : *remaining.rbegin();
-    while (remaining.size() > kept) remaining.erase(remaining.begin());
+    auto own = remaining.lower_bound(cluster::make_object_id(claim.generation, 0));
+    for (auto count = static_cast<std::size_t>(std::distance(own, remaining.end())); count > kept;
+         --count)
+        own = remaining.erase(own);
     std::vector<std::string> manifests;
     std::vector<std::string> parts;
     for (const std::string& name : *names) {
@@ -47,7 +51,7 @@ Result<CheckpointId> expire_checkpoints(objectstore::ObjectStore& store, const B
         WALRUS_RETURN_IF_ERROR(check_ownership(store, claim));
     }
     WALRUS_RETURN_IF_ERROR(objectstore::remove_all(store, parts));
-    return remaining.empty() ? CheckpointId{0} : *remaining.begin();
+    return remaining;
 }
 
 }  // namespace
@@ -59,20 +63,27 @@ void Cleaner::tick() {
     const std::size_t kept = options.checkpoint_interval_ms == 0 ? 0 : options.checkpoints_kept;
     jobs_.run([&store = remote_.store(), claim = claim_,
                kept] { return expire_checkpoints(store, claim, kept); },
-              while_alive([this](const Result<CheckpointId>& oldest) {
-                  oldest ? on_checkpoints_expired(*oldest) : end_pass(oldest.error());
+              while_alive([this](const Result<std::set<CheckpointId>>& remaining) {
+                  remaining ? on_checkpoints_expired(*remaining) : end_pass(remaining.error());
               }));
 }
 
-void Cleaner::on_checkpoints_expired(CheckpointId oldest) {
+void Cleaner::on_checkpoints_expired(const std::set<CheckpointId>& remaining) {
     // Reads that are in flight get one pass to finish.
     horizon_ = std::exchange(previous_pass_index_, core_.state().applied_index() + 1);
     const bool keeps_checkpoints = remote_.options().checkpoint_interval_ms != 0 &&
                                    !mutant_on(Mutant::kCleanerIgnoresCheckpoints);
-    keeps_older_generations_ =
-        keeps_checkpoints && cluster::generation_of(oldest) != claim_.generation;
-    if (keeps_checkpoints)
-        horizon_ = keeps_older_generations_ ? 0 : std::min(horizon_, cluster::index_of(oldest));
+    const auto oldest = remaining.lower_bound(cluster::make_object_id(claim_.generation, 0));
+    const auto earlier = std::distance(remaining.begin(), oldest);
+    const bool has_own = oldest != remaining.end();
+    const bool keeps_older = earlier > 0 || (keeps_checkpoints && !has_own);
+    if (std::exchange(keeps_older_generations_, keeps_older) != keeps_older)
+        passes_until_sweep_ = 0;
+    if (keeps_checkpoints) horizon_ = has_own ? std::min(horizon_, cluster::index_of(*oldest)) : 0;
+    if (const std::string count = earlier == 0 ? "" : std::to_string(earlier);
+        core_.state().note(kEarlierCheckpointsNote).text != count)
+        core_.member->propose(cluster::SetNotes{{{kEarlierCheckpointsNote, count}}},
+                              [](const auto&) {});
     earlier_reservations_ = std::exchange(reservations_, {});
     sparse_.clear();
     missing_.clear();
@@ -93,6 +104,7 @@ void Cleaner::scan(cluster::ObjectId next) {
         const auto& [id, object] = *at;
         next = id + 1;
         if (object.is_reserved()) watch_reservation(id);
+        if (keeps_older_generations_ && cluster::generation_of(id) < claim_.generation) continue;
         if (object.live_bytes > 0 && is_sparse(object) && sparse_.size() < kRewritesPerPass)
             sparse_.push_back(id);
         // No checkpoint can refer to an object whose upload was never committed.
@@ -218,6 +230,7 @@ void Cleaner::replace_missing() {
 }
 
 void Cleaner::sweep_probes() {
+    has_swept_ = true;
     auto on_page = [this](const Result<objectstore::Listing>& page) {
         if (!page) return end_pass(page.error());
         std::vector<std::string> keys;
@@ -247,7 +260,8 @@ void Cleaner::end_pass(const Status& status) {
     rewrite_.reset();
     // What has made a pass fail may also have cost objects.
     if (!status && status.error().code != Errc::kBusy) passes_until_sweep_ = 0;
-    next_pass_ms_ = core_.loop.now_ms() + remote_.options().cleanup_interval_ms;
+    next_pass_ms_ = core_.loop.now_ms() + std::min(remote_.options().cleanup_interval_ms,
+                                                   has_swept_ ? UINT64_MAX : kFirstSweepRetryMs);
     remote_.report("cleanup", status, core_.loop.now_ms());
 }
 

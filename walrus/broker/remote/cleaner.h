@@ -18,6 +18,9 @@
 
 namespace walrus::broker {
 
+// This metadata entry has the number of checkpoints of earlier generations, unless it is 0.
+inline constexpr const char* kEarlierCheckpointsNote = "cluster/object-store/earlier";
+
 // Used on the controller's main loop, for one term.  It stops silently when it is destroyed.
 class Cleaner : public std::enable_shared_from_this<Cleaner> {
 public:
@@ -26,6 +29,8 @@ public:
 
     // Starts a pass if one is due.
     void tick();
+    // Returns true once a pass has compared the bucket with the metadata.
+    bool has_swept() const { return has_swept_; }
 
 private:
     template <class Callback>
@@ -35,8 +40,7 @@ private:
                 callback(std::forward<decltype(arguments)>(arguments)...);
         };
     }
-    // `oldest` is the oldest checkpoint that remains, or 0.
-    void on_checkpoints_expired(CheckpointId oldest);
+    void on_checkpoints_expired(const std::set<CheckpointId>& remaining);
     // Visits one slice of the object table, and deletes the objects in it that are due.
     void scan(cluster::ObjectId next);
     void watch_reservation(cluster::ObjectId id);
@@ -58,6 +62,7 @@ private:
     member::Jobs& jobs_;
     const BucketClaim claim_;
     bool is_running_ = false;
+    bool has_swept_ = false;
     std::uint64_t next_pass_ms_ = 0;
     std::uint64_t passes_until_sweep_ = 0;
     cluster::Index previous_pass_index_ = 0;

@@ -7,6 +7,7 @@
 #include "walrus/broker/mutants.h"
 #include "walrus/cluster/metadata/share_state.h"
 #include "walrus/cluster/metadata/topics/partition_config.h"
+#include "walrus/cluster/metadata/topics/partition_names.h"
 
 namespace walrus::broker {
 namespace {
@@ -83,6 +84,20 @@ void ClusterCut::copy_offsets(cluster::TopicId next) {
         cost += cut_cost(topic);
         const std::optional<cluster::TopicConfig> config = config_to_restore(core_.state(), topic);
         if (!config) continue;
+        // A topic can become complete or grow between two slices, and must have no gap.
+        const auto parsed = cluster::parse_cluster_topic(topic.name);
+        const auto [record, index] = cluster::record_of(core_.state().data(), topic);
+        cluster::TopicId first = topic.id;
+        if (record != nullptr && parsed && index > 0) {
+            const auto& ids = core_.state().data().topic_ids;
+            const auto before =
+                ids.find(cluster::cluster_topic_name(parsed->topic, parsed->partition - 1));
+            if (before != ids.end() && before->second < topic.id &&
+                !entries_.contains(before->second))
+                continue;
+            first = record->id;
+        }
+        entries_[topic.id].first_partition = first;
         entries_[topic.id].partition = {.id = topic.id,
                                         .name = topic.name,
                                         .config = core_.configs.with_cleanup_defaults(*config),
@@ -108,7 +123,7 @@ void ClusterCut::ask_leaders() {
          ++visited) {
         const cluster::Topic* const topic = core_.topic(*at);
         if (topic == nullptr) {
-            entries_.erase(*at);
+            entries_.at(*at).cut.topic = *at;  // The writer leaves the whole topic out.
             at = missing_.erase(at);
             continue;
         }

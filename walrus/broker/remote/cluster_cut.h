@@ -23,6 +23,7 @@ struct CutEntry {
     PartitionCut cut = {};
     Offset log_start = {};                          // When the offsets of the groups were taken.
     std::vector<CheckpointNote> share_states = {};  // They were taken at the same time.
+    cluster::TopicId first_partition = 0;           // It identifies the topic.
 };
 using CutEntries = std::map<cluster::TopicId, CutEntry>;
 

@@ -25,6 +25,7 @@ struct RemoteOptions {
     std::uint64_t cleanup_interval_ms = 300'000;
     std::uint64_t reservation_timeout_ms = 900'000;
     bool is_read_only = false;
+    std::string location_suffix = {};  // It tells stores with the same URL apart: " at ENDPOINT".
 };
 
 // Thread-safe.

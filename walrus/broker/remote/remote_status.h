@@ -24,7 +24,8 @@ struct RemoteStatus {
     std::uint32_t generation = 0;  // It is 0 until the cluster has claimed the bucket.
     std::uint64_t objects = 0;
     std::uint64_t size_bytes = 0;
-    std::uint64_t released_objects = 0;  // They wait for their deletion.
+    std::uint64_t released_objects = 0;     // They wait for their deletion.
+    std::uint64_t earlier_checkpoints = 0;  // Those of earlier generations, which do not expire.
     std::uint64_t checkpoint_interval_ms = 0;
     std::string last_checkpoint = {};  // It is empty if there is none.
     std::uint64_t last_checkpoint_ms = 0;

@@ -5,7 +5,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "walrus/base/text.h"
 #include "walrus/broker/outcomes.h"
+#include "walrus/broker/remote/bucket_owner.h"
 #include "walrus/broker/remote/partition_cuts.h"
 
 namespace walrus::broker {
@@ -13,6 +15,13 @@ namespace {
 
 constexpr std::uint64_t kRemoteTickMs = 250;
 constexpr std::uint64_t kLongestCheckpointBackoffMs = 30'000;
+
+Error without_claim(std::string_view operation) {
+    return {Errc::kInvalidArgument,
+            fmt::format(
+                "cannot {} the object store: it is read-only, or the cluster has not used one yet",
+                operation)};
+}
 
 }  // namespace
 
@@ -23,12 +32,14 @@ RemoteStorage::RemoteStorage(Core& core, TransactionCoordinator& transactions, F
       transactions_(transactions),
       cluster_id_(std::move(cluster_id)),
       uploader_(core, std::move(find)),
+      location_(core),
       jobs_(core.loop, remote_.options().run_upload),
       checks_(core.loop, remote_.options().run_download) {}
 
 void RemoteStorage::close() {
     controller_changed();
     uploader_.close();
+    location_.close();
     jobs_.stop();
     checks_.stop();
 }
@@ -61,10 +72,18 @@ void RemoteStorage::tick() {
         core_.state().cluster_version() < cluster::kClusterVersion6)
         return;
     const std::optional<BucketClaim> claim = own_claim();
-    uploader_.tick(claim);
+    if (claim) location_.tick(*claim);
+    const Status agreed = claim ? location_.may_write() : Status();
+    remote_.report("check of the location", agreed, core_.loop.now_ms());
+    if (const auto usable = agreed ? claim : std::nullopt;
+        std::exchange(writing_claim_, usable) != usable)
+        controller_changed();
+    uploader_.tick(writing_claim_);
     if (core_.member->controller() != core_.self() || is_read_only()) return;
     const bool may_retry = core_.loop.now_ms() >= retry_at_ms_;
     if (!claim) return may_retry ? claim_bucket() : void();
+    poll_challenge(*claim);
+    if (!agreed) return publish_failure(agreed.error());
     if (cleaner_ == nullptr) cleaner_ = std::make_shared<Cleaner>(core_, jobs_, *claim);
     cleaner_->tick();
     if (checkpoint_ != nullptr || !may_retry || !is_checkpoint_due()) return;
@@ -96,11 +115,39 @@ void RemoteStorage::claim_bucket() {
     });
 }
 
+// The other activities report an outage of the bucket.
+void RemoteStorage::poll_challenge(const BucketClaim& claim) {
+    if (core_.loop.now_ms() < next_challenge_poll_ms_) return;
+    next_challenge_poll_ms_ = UINT64_MAX;
+    checks_.run([&store = remote_.store(), claim] { return respond_to_challenge(store, claim); },
+                [this](const Status&) {
+                    next_challenge_poll_ms_ = core_.loop.now_ms() + kChallengePollMs;
+                });
+}
+
+void RemoteStorage::publish_failure(const Error& error) {
+    const cluster::Note note{kCheckpointProgressNote, "failed: " + error.message};
+    if (core_.state().note(note.name).text != note.text) commit_note(note, [](const Status&) {});
+}
+
+void RemoteStorage::commit_note(cluster::Note note, const StatusCallback& done) {
+    core_.member->propose(
+        cluster::SetNotes{{std::move(note)}}, [this, done, alive = std::weak_ptr(core_.alive)](
+                                                  const Result<cluster::CommandResult>& result) {
+            if (!result) return done(result.error());
+            if (alive.expired() || core_.member == nullptr) return done(broker_closed());
+            done(result->applied() ? Status() : command_error("metadata update", result->outcome));
+        });
+}
+
 bool RemoteStorage::is_checkpoint_due() const {
     const std::uint64_t interval_ms = remote_.options().checkpoint_interval_ms;
     if (interval_ms == 0) return false;
     const std::optional<LastCheckpoint> last = last_checkpoint(core_.state());
-    if (!last || cluster::generation_of(last->id) != own_claim()->generation ||
+    // After a recovery or a fence, another cluster may have deleted objects of this metadata.
+    if (last && cluster::generation_of(last->id) != own_claim()->generation)
+        return cleaner_->has_swept();
+    if (!last || core_.state().note(kCheckpointProgressNote).text.starts_with("failed") ||
         core_.state().note(kCheckpointRequestNote).version > cluster::index_of(last->id))
         return true;
     const std::uint64_t wall_ms = core_.loop.wall_ms();
@@ -113,10 +160,7 @@ void RemoteStorage::on_checkpoint(const Status& status) {
     // A leader change or a commit can void an attempt, and the next one usually succeeds.
     const bool is_usual = !status && status.error().code == Errc::kBusy && backoff_ms_ < 2'000;
     if (!is_usual) remote_.report("checkpoint", status, core_.loop.now_ms());
-    if (status || core_.member == nullptr) return;
-    const cluster::Note note{kCheckpointProgressNote, "failed: " + status.error().message};
-    if (core_.state().note(note.name).text != note.text)
-        core_.member->propose(cluster::SetNotes{{note}}, [](const auto&) {});
+    if (!status && core_.member != nullptr) publish_failure(status.error());
 }
 
 void RemoteStorage::back_off(const Status& status) {
@@ -134,6 +178,8 @@ void RemoteStorage::serve(const CutCall& call, std::function<void(std::string)> 
             .error = Error{
                 Errc::kInvalidArgument,
                 fmt::format("broker {} was started with object_store_read_only", core_.self())}}));
+    if (const Status agreed = location_.may_write(); !agreed)
+        return respond(encode_answer(CutAnswer{.error = agreed.error()}));
     uploader_.begin_cut();
     cut_partitions(core_, call,
                    [this, respond = std::move(respond)](std::vector<PartitionCut> cuts) {
@@ -160,6 +206,7 @@ RemoteStatus RemoteStorage::status() const {
         .objects = state.data().objects.size(),
         .size_bytes = state.data().object_totals.size_bytes,
         .released_objects = state.data().object_totals.released,
+        .earlier_checkpoints = leading_number(state.note(kEarlierCheckpointsNote).text),
         .checkpoint_interval_ms = is_read_only() ? 0 : remote_.options().checkpoint_interval_ms,
         .checkpoint_progress = state.note(kCheckpointProgressNote).text,
         .upload_lag_bytes = uploader_.lag_bytes(),
@@ -205,26 +252,61 @@ void RemoteStorage::request_checkpoint(std::function<void(Result<cluster::Index>
 // No upload can be committed before the claim exists, so none is forgotten in vain.
 void RemoteStorage::reinitialize(const StatusCallback& done) {
     const std::optional<BucketClaim> claim = own_claim();
-    if (!claim)
-        return done(Error{Errc::kInvalidArgument,
-                          "cannot reinitialize the object store: it is read-only, or the cluster "
-                          "has not used one yet"});
+    if (!claim) return done(without_claim("reinitialize"));
     auto& store = remote_.store();
     auto on_forgotten = [this, &store, claim = *claim, done, alive = std::weak_ptr(core_.alive)](
                             const Result<cluster::CommandResult>& result) {
         if (!result) return done(result.error());
         if (alive.expired() || core_.member == nullptr) return done(broker_closed());
-        checks_.run([&store, claim] { return claim_generation(store, claim); }, done);
+        commit_note(location_.only_location(), [this, &store, claim, done](const Status& status) {
+            if (!status) return done(status);
+            checks_.run([&store, claim] { return claim_generation(store, claim); }, done);
+        });
     };
-    checks_.run([&store] { return last_generation(store); },
-                [this, &store, done, on_forgotten](const Result<std::uint32_t>& last) {
-                    if (!last) return done(last.error());
-                    if (*last != 0)
-                        return done(Error{Errc::kInvalidArgument,
-                                          fmt::format("cannot reinitialize {}: a cluster is using "
-                                                      "it, so it is not lost",
-                                                      store.url())});
-                    core_.member->propose(cluster::ForgetExtents{.is_for_all = true}, on_forgotten);
+    // An incomplete copy of a lost bucket is better than an empty location.
+    auto check_unused = [&store, claim = *claim, is_copy = !location_.is_accepted()]() -> Status {
+        const Result<std::uint32_t> last = last_generation(store);
+        if (!last) return last.error();
+        if (*last == 0 || (is_copy && check_ownership(store, claim))) return {};
+        return Error{Errc::kInvalidArgument,
+                     fmt::format("cannot reinitialize {}: a cluster is using it, so it is not lost",
+                                 store.url())};
+    };
+    checks_.run(std::move(check_unused), [this, done, on_forgotten](const Status& unused) {
+        if (!unused) return done(unused);
+        core_.member->propose(cluster::ForgetExtents{.is_for_all = true}, on_forgotten);
+    });
+}
+
+void RemoteStorage::take_back(const StatusCallback& done) {
+    const std::optional<BucketClaim> claim = own_claim();
+    if (!claim) return done(without_claim("take back"));
+    if (const Status agreed = location_.may_write(); !agreed) return done(agreed);
+    auto work = [&store = remote_.store(), own = *claim]() -> Result<BucketClaim> {
+        const Status owned = check_ownership(store, own);
+        if (owned) return own;
+        return owned.error().code == Errc::kFenced ? claim_next_generation(store, own)
+                                                   : owned.error();
+    };
+    checks_.run(std::move(work),
+                [this, done, version = core_.state().note(kBucketClaimNote).version](
+                    const Result<BucketClaim>& claimed) {
+                    claimed ? commit_note({kBucketClaimNote, encode(*claimed), version}, done)
+                            : done(claimed.error());
+                });
+}
+
+void RemoteStorage::release_earlier(const std::function<void(Result<std::size_t>)>& done) {
+    const std::optional<BucketClaim> claim = own_claim();
+    if (!claim) return done(without_claim("release earlier generations of"));
+    if (const Status agreed = location_.may_write(); !agreed) return done(agreed.error());
+    checks_.run([&store = remote_.store(), own = *claim,
+                 needs_own = remote_.options().checkpoint_interval_ms !=
+                             0] { return release_earlier_generations(store, own, needs_own); },
+                [this, done](const Result<std::size_t>& count) {
+                    if (!count) return done(count);
+                    commit_note({kEarlierCheckpointsNote, ""},
+                                [done, count](const Status&) { done(count); });
                 });
 }
 

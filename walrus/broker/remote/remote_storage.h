@@ -9,6 +9,7 @@
 #include "walrus/broker/partition/partition_view.h"
 #include "walrus/broker/remote/checkpoint_writer.h"
 #include "walrus/broker/remote/cleaner.h"
+#include "walrus/broker/remote/location_check.h"
 #include "walrus/broker/remote/remote_status.h"
 #include "walrus/broker/remote/uploader.h"
 
@@ -29,12 +30,21 @@ public:
     void serve(const CutCall& call, std::function<void(std::string)> respond);
     void serve(const UploadCall& call);
 
+    // See Uploader::hold_deletion().
+    void hold_deletion(cluster::TopicId id, std::function<void()> proceed) {
+        uploader_.hold_deletion(id, std::move(proceed));
+    }
+
     RemoteStatus status() const;
     // Asks the controller for a checkpoint.  Reports an index that only the ids of checkpoints
     // that begin later exceed.  kInvalidArgument: this cluster takes no checkpoints.
     void request_checkpoint(std::function<void(Result<cluster::Index>)> done);
     // Starts again in a location that no cluster has claimed, and has all local records uploaded.
     void reinitialize(const StatusCallback& done);
+    // Makes a fenced cluster the owner of the bucket again, and fences the other cluster.
+    void take_back(const StatusCallback& done);
+    // Deletes the checkpoints of earlier generations, and reports their number.
+    void release_earlier(const std::function<void(Result<std::size_t>)>& done);
     // Tests the bucket, and reports a warning or "".
     void check(std::function<void(Result<std::string>)> done);
 
@@ -45,6 +55,12 @@ private:
     std::optional<BucketClaim> own_claim() const;
     // Claims the first generation, or the next one after a recovery from a lost majority.
     void claim_bucket();
+    // Lets a restore see that this cluster is running.
+    void poll_challenge(const BucketClaim& claim);
+    // Shows a failure as the progress of the next checkpoint.
+    void publish_failure(const Error& error);
+    // Commits a metadata entry.  `done` gets kClosed if the broker has been closed since.
+    void commit_note(cluster::Note note, const StatusCallback& done);
     bool is_checkpoint_due() const;
     void on_checkpoint(const Status& status);
     // Delays the next claim or checkpoint, for longer after each failure.
@@ -55,6 +71,9 @@ private:
     TransactionCoordinator& transactions_;
     const std::function<std::string()> cluster_id_;
     Uploader uploader_;
+    LocationCheck location_;
+    std::optional<BucketClaim> writing_claim_;  // The checkpoint and the cleaner work under it.
+    std::uint64_t next_challenge_poll_ms_ = 0;
     member::Jobs jobs_;
     member::Jobs checks_;
     bool is_claiming_ = false;

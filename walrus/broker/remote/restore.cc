@@ -145,18 +145,6 @@ Result<RestoredCluster> load_requested(objectstore::ObjectStore& store,
                              remote_name(id), store.url(), restored.error().message, others)};
 }
 
-Result<BucketClaim> claim_next_generation(objectstore::ObjectStore& store, std::uint64_t owner,
-                                          CheckpointId checkpoint) {
-    const Result<std::uint32_t> last = last_generation(store);
-    if (!last) return last.error();
-    // An interrupted restore may have made the claim already.
-    const BucketClaim repeated{*last, owner};
-    if (*last > cluster::generation_of(checkpoint) && check_claim(store, repeated)) return repeated;
-    const BucketClaim claim{std::max(*last, cluster::generation_of(checkpoint)) + 1, owner};
-    WALRUS_RETURN_IF_ERROR(claim_generation(store, claim));
-    return claim;
-}
-
 }  // namespace
 
 Result<std::vector<CheckpointId>> list_checkpoints(objectstore::ObjectStore& store) {
@@ -176,8 +164,18 @@ Result<RestoredCluster> restore_cluster(objectstore::ObjectStore& store,
     if (!restored) return restored;
     BucketClaim claim{cluster::generation_of(restored->checkpoint), 0};
     if (request.owner != 0) {
+        const Result<bool> is_running =
+            request.pause ? is_owner_running(store, request.pause) : false;
+        if (!is_running) return is_running.error();
+        if (*is_running)
+            return Error{
+                Errc::kInvalidArgument,
+                fmt::format("a running cluster owns {}; add --object-store-read-only to read the "
+                            "checkpoint beside that cluster, or stop the cluster, or add "
+                            "--restore-over-running-cluster to take the bucket from it",
+                            store.url())};
         const Result<BucketClaim> claimed =
-            claim_next_generation(store, request.owner, restored->checkpoint);
+            claim_next_generation(store, {claim.generation, request.owner});
         if (!claimed) return claimed.error();
         claim = *claimed;
         // Only a checkpoint that still exists after the claim is safe from the old cluster.

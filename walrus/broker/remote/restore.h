@@ -7,7 +7,7 @@
 #include <optional>
 #include <vector>
 
-#include "walrus/broker/remote/bucket.h"
+#include "walrus/broker/remote/bucket_owner.h"
 
 namespace walrus::broker {
 
@@ -19,6 +19,8 @@ struct RestoreRequest {
     // The number of the new cluster.  With 0, the cluster never writes to the bucket.
     std::uint64_t owner = 0;
     std::uint64_t wall_ms = 0;
+    // If it is set, the restore fails instead of fencing a cluster that is running.
+    Pause pause = {};
 };
 
 struct RestoredCluster {

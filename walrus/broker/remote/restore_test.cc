@@ -150,6 +150,7 @@ TEST_F(Restore, TheOldClusterCanNoLongerChangeTheBucket) {
 
     ASSERT_TRUE(next->world_.drop(1, "t"));
     for (int i = 0; i < 3; ++i) ASSERT_NE(next->checkpoint(), 0U);
+    next->world_[1].remote_storage()->release_earlier([](const auto&) {});
     EXPECT_TRUE(next->world_.run_until([&] { return bucket_.names("objects").empty(); }));
 }
 

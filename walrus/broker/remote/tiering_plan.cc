@@ -15,6 +15,8 @@ namespace {
 constexpr std::size_t kMergeFanIn = 8;
 // Every broker deletes the segments of one command in one step.
 constexpr std::size_t kSegmentsPerOffload = 1'024;
+// The records of one command are read back before any of their disk space is freed.
+constexpr std::uint64_t kBytesPerOffload = std::uint64_t{4} << 30;
 
 std::optional<std::uint64_t> unless_negative(std::int64_t value) {
     return value < 0 ? std::nullopt : std::optional(static_cast<std::uint64_t>(value));
@@ -149,6 +151,7 @@ std::optional<cluster::SegmentNumber> plan_offload(const LedPartition& partition
         if (segment.length > 0) last_with_records = number;
     const Offset uploaded = partition.log->stable_end();
     std::uint64_t local_bytes = local_size_bytes(partition);
+    const std::uint64_t initial_bytes = local_bytes;
     auto kept = topic.segments.begin();
     for (std::size_t i = 0; i < kSegmentsPerOffload && kept->first < last_with_records; ++i) {
         const cluster::Segment& segment = kept->second;
@@ -157,6 +160,7 @@ std::optional<cluster::SegmentNumber> plan_offload(const LedPartition& partition
                             (rules.local_bytes && local_bytes >= *rules.local_bytes);
         if (!is_due || segment.end() > uploaded) break;
         ++kept;
+        if (initial_bytes - local_bytes >= kBytesPerOffload) break;
     }
     if (kept == topic.segments.begin() || kept->second.base < topic.compacted.end)
         return std::nullopt;

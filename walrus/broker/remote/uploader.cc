@@ -10,6 +10,8 @@ namespace walrus::broker {
 namespace {
 
 constexpr std::uint64_t kCompactionHoldMs = 60'000;
+constexpr std::uint64_t kDeletionHoldMs = 20'000;
+constexpr std::uint64_t kGoalNoticeMs = 300;
 constexpr std::uint64_t kOwnershipCacheMs = 60'000;
 constexpr std::uint64_t kLongestUploadBackoffMs = 30'000;
 
@@ -19,17 +21,23 @@ Uploader::Uploader(Core& core, FindPartition find)
     : core_(core),
       remote_(*core.options.remote),
       find_(std::move(find)),
+      offloader_(core),
       jobs_(core.loop, remote_.options().run_upload) {}
 
 void Uploader::close() {
     filler_.reset();
     jobs_.stop();
+    offloader_.close();
+    claim_.reset();
+    release_deletions();
     remote_.holds_compaction = false;
 }
 
 void Uploader::tick(std::optional<BucketClaim> claim) {
-    if (std::exchange(claim_, claim) != claim) owner_until_ms_ = 0;
+    if (std::exchange(claim_, claim) != claim) owner_until_ms_ = retry_at_ms_ = 0;
     update_compaction_hold();
+    release_deletions();
+    if (!claim_) offloader_.resume(claim_);
     if (pass_next_ || core_.loop.now_ms() < next_pass_ms_) return resume();
     pass_next_ = 0;
     pass_lag_bytes_ = 0;
@@ -77,7 +85,9 @@ void Uploader::consider(cluster::TopicId id) {
 }
 
 void Uploader::drop_goal(cluster::TopicId id) {
-    goals_.erase(id);
+    if (goals_.erase(id) > 0)
+        needed_until_ms_[id] =
+            core_.loop.now_ms() + kGoalNoticeMs + core_.state().data().topics.size() / 50;
     if (compacted_goals_.erase(id) > 0) update_compaction_hold();
 }
 
@@ -98,6 +108,28 @@ void Uploader::update_compaction_hold() {
         (running_cuts_ > 0 || !compacted_goals_.empty()) && core_.loop.now_ms() < hold_until_ms_;
 }
 
+bool Uploader::is_needed_by_checkpoint(cluster::TopicId id) const {
+    const auto reached = needed_until_ms_.find(id);
+    return claim_ && backoff_ms_ == 0 &&
+           (running_cuts_ > 0 || goals_.contains(id) ||
+            (reached != needed_until_ms_.end() && core_.loop.now_ms() < reached->second));
+}
+
+void Uploader::hold_deletion(cluster::TopicId id, std::function<void()> proceed) {
+    if (!is_needed_by_checkpoint(id)) return proceed();
+    held_deletions_.push_back({id, core_.loop.now_ms() + kDeletionHoldMs, std::move(proceed)});
+    if (queued_.contains(id)) queue_.push_front(id);  // next_task() skips its other entry.
+}
+
+void Uploader::release_deletions() {
+    for (HeldDeletion& held : std::exchange(held_deletions_, {})) {
+        if (is_needed_by_checkpoint(held.id) && core_.loop.now_ms() < held.deadline_ms)
+            held_deletions_.push_back(std::move(held));
+        else
+            held.proceed();
+    }
+}
+
 void Uploader::continue_pass() {
     constexpr std::size_t kPartitionsPerVisit = 1'000;
     if (core_.member == nullptr) return;
@@ -110,6 +142,11 @@ void Uploader::continue_pass() {
         return core_.later([this] { continue_pass(); }, 1);
     }
     pass_next_.reset();
+    std::erase_if(needed_until_ms_, [now_ms = core_.loop.now_ms()](const auto& each) {
+        return each.second <= now_ms;
+    });
+    offloader_.end_pass();
+    offloader_.resume(claim_);
     lag_bytes_ = pass_lag_bytes_;
     next_pass_ms_ = core_.loop.now_ms() + remote_.options().check_interval_ms;
     resume();
@@ -128,8 +165,7 @@ void Uploader::visit(const cluster::Topic& topic) {
     if (!rules.is_tiered) return;
     pass_lag_bytes_ += upload_lag_bytes(*partition);
     if (const auto first_kept = plan_offload(*partition, rules, core_.loop.wall_ms()))
-        unchecked_offloads_[topic.id] = {topic.id, *first_kept,
-                                         cluster::cleanup_condition(core_.state(), topic)};
+        offloader_.add({topic.id, *first_kept, cluster::cleanup_condition(core_.state(), topic)});
     consider(topic.id);
 }
 
@@ -137,41 +173,29 @@ void Uploader::visit(const cluster::Topic& topic) {
 
 bool Uploader::is_owner() {
     const bool is_recent = core_.loop.now_ms() < owner_until_ms_;
-    if ((is_recent && unchecked_offloads_.empty()) || std::exchange(is_checking_owner_, true))
-        return is_recent;
-    jobs_.run(
-        [&store = remote_.store(), claim = *claim_] { return check_ownership(store, claim); },
-        [this, offloads = std::exchange(unchecked_offloads_, {})](const Status& status) {
-            is_checking_owner_ = false;
-            (status ? offloads_ : unchecked_offloads_).insert(offloads.begin(), offloads.end());
-            if (!status) return note_result(status);
-            owner_until_ms_ = core_.loop.now_ms() + kOwnershipCacheMs;
-            resume();
-        });
+    if (is_recent || std::exchange(is_checking_owner_, true)) return is_recent;
+    jobs_.run([&store = remote_.store(), claim = *claim_] { return check_ownership(store, claim); },
+              [this](const Status& status) {
+                  is_checking_owner_ = false;
+                  if (!status) return note_result(status);
+                  owner_until_ms_ = core_.loop.now_ms() + kOwnershipCacheMs;
+                  resume();
+              });
     return is_recent;
 }
 
 // The queue waits for the end of a pass, so that the small segments of all partitions share
 // objects.
 void Uploader::resume() {
-    constexpr std::size_t kOffloadsPerStep = 64;
     if (core_.member == nullptr || !claim_ || pass_next_ || running_cuts_ > 0 ||
         core_.loop.now_ms() < retry_at_ms_)
         return;
-    if (queue_.empty() && offloads_.empty() && unchecked_offloads_.empty()) {
+    if (queue_.empty()) {
         if (running_uploads_ == 0 && filler_ == nullptr && !is_checking_owner_)
             remote_.forget("upload");
         return;
     }
     if (!is_owner()) return;
-    for (std::size_t i = 0; i < kOffloadsPerStep && !offloads_.empty(); ++i) {
-        const auto due = offloads_.extract(offloads_.begin());
-        const bool continues = i + 1 == kOffloadsPerStep;
-        core_.member->propose(due.mapped(),
-                              [this, continues, alive = std::weak_ptr(core_.alive)](const auto&) {
-                                  if (continues && !alive.expired()) resume();
-                              });
-    }
     if (filler_ != nullptr || running_uploads_ >= remote_.options().parallel_uploads) return;
     std::optional<UploadTask> task = next_task();
     if (!task) return;
@@ -185,7 +209,7 @@ std::optional<UploadTask> Uploader::next_task() {
     while (!queue_.empty()) {
         const cluster::TopicId id = queue_.front();
         queue_.pop_front();
-        queued_.erase(id);
+        if (queued_.erase(id) == 0) continue;
         const std::optional<LedPartition> partition = view_of(id);
         const std::optional<UploadRange> range = partition ? plan(*partition) : std::nullopt;
         if (!range) {

@@ -12,6 +12,7 @@
 #include "walrus/broker/partition/partition_view.h"
 #include "walrus/broker/remote/bucket.h"
 #include "walrus/broker/remote/object_filler.h"
+#include "walrus/broker/remote/offloader.h"
 #include "walrus/broker/remote/remote_context.h"
 #include "walrus/broker/text/records.h"
 
@@ -33,6 +34,9 @@ public:
     // reached their goals, no compaction starts.  A slow bucket ends the hold after a minute.
     void begin_cut();
     void end_cut();
+    // Calls `proceed` when the running checkpoint no longer needs the partition's records.  It
+    // waits at most 20 s, and not at all while uploads fail.
+    void hold_deletion(cluster::TopicId id, std::function<void()> proceed);
 
     std::uint64_t lag_bytes() const { return lag_bytes_; }
     std::size_t waiting_partitions() const { return queued_.size() + uploading_.size(); }
@@ -46,11 +50,14 @@ private:
     void consider(cluster::TopicId id);
     void drop_goal(cluster::TopicId id);
     void update_compaction_hold();
+    bool is_needed_by_checkpoint(cluster::TopicId id) const;
+    // Continues the deletions whose hold has ended.
+    void release_deletions();
 
     void continue_pass();
     void visit(const cluster::Topic& topic);
     // Returns true if the bucket was recently found to be this cluster's.  Starts a check, which
-    // calls resume(), if that is not so or if offloads wait for one.
+    // calls resume(), if that is not so.
     bool is_owner();
 
     std::optional<UploadTask> next_task();
@@ -69,10 +76,15 @@ private:
     std::deque<cluster::TopicId> queue_;
     std::set<cluster::TopicId> queued_;
     std::set<cluster::TopicId> uploading_;
-    // A restored cluster deletes what this one uploads after the restore.  So an offload waits for
-    // a check of the ownership that starts after its upload.
-    std::map<cluster::TopicId, cluster::OffloadSegments> unchecked_offloads_;
-    std::map<cluster::TopicId, cluster::OffloadSegments> offloads_;
+    struct HeldDeletion {
+        cluster::TopicId id;
+        std::uint64_t deadline_ms;
+        std::function<void()> proceed;
+    };
+    std::vector<HeldDeletion> held_deletions_;
+    // The controller needs some time to see that a goal was reached.
+    std::map<cluster::TopicId, std::uint64_t> needed_until_ms_;
+    Offloader offloader_;
     std::shared_ptr<ObjectFiller> filler_;  // Only one object is filled at a time.
     std::uint32_t running_uploads_ = 0;
 

@@ -85,6 +85,15 @@ Result<cluster::ConfigChange> plan_configs(const Core& core, const cluster::Topi
     if (!config) return config.error();
     WALRUS_RETURN_IF_ERROR(check_rotation(core.state(), *config));
     WALRUS_RETURN_IF_ERROR(check_remote_configs(core, &first.config, *config));
+    if (core.configs.is_compacted(first.config) && cluster::has_remote_storage(first.config) &&
+        !cluster::has_remote_storage(*config) &&
+        std::ranges::any_of(
+            cluster::partitions_named(core.state().data(), first.name),
+            [&](cluster::TopicId id) { return id != 0 && core.topic(id)->has_remote_history; }))
+        return Error{Errc::kInvalidArgument,
+                     "config remote.storage.enable: turning it off would delete keys of this "
+                     "compacted topic that are only in the object store; the next compaction "
+                     "returns them to the brokers, and a low max.compaction.lag.ms starts one"};
     const std::uint32_t factor = config->replication_factor;
     if (factor > first.config.replication_factor && factor > usable_brokers(core))
         return Error{

@@ -445,6 +445,8 @@ void HttpServer::route_operations() {
     router_.get("/v1/object-store", by_verb("object-store"));
     router_.post("/v1/object-store/check", by_verb("object-store-check"));
     router_.post("/v1/object-store/reinitialize", by_verb("object-store-reinitialize"));
+    router_.post("/v1/object-store/take-back", by_verb("object-store-take-back"));
+    router_.post("/v1/object-store/release-earlier", by_verb("object-store-release-earlier"));
     router_.post("/v1/object-store/checkpoint", by_verb("object-store-checkpoint"));
 }
 

@@ -183,6 +183,7 @@ struct Config {
     std::uint32_t object_store_checkpoints_kept = 12;
     bool object_store_read_only = false;
     bool restore_from_object_store = false;
+    bool restore_over_running_cluster = false;
     std::string restore_checkpoint;            // If it is empty, the newest one is restored.
     objectstore::Environment aws_environment;  // It is not a setting, and is never shown.
 

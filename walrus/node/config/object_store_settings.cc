@@ -75,6 +75,10 @@ std::vector<Setting> object_store_settings() {
              "With an empty data directory, create the cluster from a checkpoint in the object "
              "store, and stop the original cluster from changing the bucket. Pass it to one "
              "broker, and let the others join."),
+         on_off<&Config::restore_over_running_cluster>(
+             "restore_over_running_cluster",
+             "Let restore_from_object_store take the bucket from a running cluster. Without it, a "
+             "restore waits 5 s for that cluster, and fails if it responds."),
          setting_kinds::text<&Config::restore_checkpoint>(
              "restore_checkpoint", "NAME",
              "Checkpoint that restore_from_object_store uses, such as 00001-000000000004711. "

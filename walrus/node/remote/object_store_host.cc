@@ -13,6 +13,7 @@
 #include "walrus/cluster/member/joining/first_member.h"
 #include "walrus/cluster/member/member_file.h"
 #include "walrus/env/posix_env.h"
+#include "walrus/net/asio_loop.h"
 #include "walrus/net/tls/system_certificates.h"
 #include "walrus/node/storage.h"
 
@@ -52,10 +53,25 @@ void become_upload_thread() {
                   std::max(kUploadNiceness, ::getpriority(PRIO_PROCESS, thread)));
 }
 
+void pause_start(std::uint64_t duration_ms) {
+    net::AsioLoop loop;
+    loop.after_ms(duration_ms, [&] { loop.stop(); });
+    loop.run();
+}
+
+std::string endpoint_suffix(const Config& config) {
+    std::string endpoint = config.object_store_endpoint;
+    for (const char* const name : {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"})
+        if (endpoint.empty() && config.aws_environment.contains(name))
+            endpoint = config.aws_environment.at(name);
+    return endpoint.empty() || config.object_store.starts_with("file:") ? "" : " at " + endpoint;
+}
+
 broker::RestoreRequest restore_request(const Config& config, std::uint64_t owner) {
     broker::RestoreRequest request{.owner = owner, .wall_ms = system_clock().wall_ms()};
     if (const auto name = broker::parse_remote_name(config.restore_checkpoint))
         request.checkpoint = name->id;
+    if (!config.restore_over_running_cluster) request.pause = pause_start;
     return request;
 }
 
@@ -96,6 +112,7 @@ ObjectStoreHost::ObjectStoreHost(const Config& config, const ObjectStoreMemory& 
         std::min(config.retention_check_interval_ms,
                  options.checkpoint_interval_ms == 0 ? UINT64_MAX : options.checkpoint_interval_ms);
     options.is_read_only = config.object_store_read_only;
+    options.location_suffix = endpoint_suffix(config);
     context_ = std::make_shared<broker::RemoteContext>(*store_, std::move(options));
 }
 
@@ -155,6 +172,16 @@ Result<std::string> check_object_store(const Config& config) {
     if (config.object_store_read_only) return unchecked;
     Result<std::string> warning =
         objectstore::probe(store, fmt::format("{:016x}", SystemRandom().next()));
+    if (warning && is_new && config.restore_from_object_store &&
+        !config.restore_over_running_cluster) {
+        const Result<bool> is_running = broker::is_owner_running(store, pause_start);
+        if (!is_running) return is_running.error();
+        if (*is_running)
+            return fmt::format(
+                "a running cluster owns {}, so the restore would be rejected; to read the "
+                "checkpoint beside that cluster, add --object-store-read-only",
+                store.url());
+    }
     if (warning && is_new && *generation != 0 && !config.restore_from_object_store)
         return fmt::format(
             "{} belongs to an existing cluster, so a new cluster cannot use it; choose another "

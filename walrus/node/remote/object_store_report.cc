@@ -1,5 +1,7 @@
 #include "walrus/node/remote/object_store_report.h"
 
+#include <fmt/format.h>
+
 #include <nlohmann/json.hpp>
 
 #include "walrus/broker/remote/remote_storage.h"
@@ -21,6 +23,7 @@ std::string object_store_document(const broker::RemoteStatus& status) {
                           {"objects", status.objects},
                           {"size_bytes", status.size_bytes},
                           {"released_objects", status.released_objects},
+                          {"earlier_checkpoints", status.earlier_checkpoints},
                           {"checkpoint_interval_ms", status.checkpoint_interval_ms},
                           {"last_checkpoint", std::move(last)},
                           {"checkpoint_progress", status.checkpoint_progress},
@@ -50,6 +53,18 @@ void operate_on_object_store(broker::RemoteStorage* storage, const cluster::Clus
         return storage->reinitialize([done](const Status& status) {
             if (!status) return done(status.error());
             done(json_document({{"message", "the object store was reinitialized"}}));
+        });
+    if (verb == "object-store-take-back")
+        return storage->take_back([done](const Status& status) {
+            if (!status) return done(status.error());
+            done(json_document({{"message", "this cluster owns the object store"}}));
+        });
+    if (verb == "object-store-release-earlier")
+        return storage->release_earlier([done](const Result<std::size_t>& count) {
+            if (!count) return done(count.error());
+            done(json_document(
+                {{"message",
+                  fmt::format("deleted {} checkpoints of earlier generations", *count)}}));
         });
     if (verb == "object-store-checkpoint")
         return storage->request_checkpoint([done](const Result<cluster::Index>& index) {

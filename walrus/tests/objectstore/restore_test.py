@@ -23,6 +23,7 @@ OFFSET_FOR_LEADER_EPOCH = 23
 FENCED_LEADER_EPOCH = 74
 ENOUGH_TO_OFFLOAD = 1000  # So many offsets of an account fill more than four segments.
 RESTORE = "--restore-from-object-store"
+FORCE = "--restore-over-running-cluster"
 
 
 def transfer_until(bootstrap: str, stop: Event, name: str) -> None:
@@ -109,7 +110,7 @@ class Restore(BucketCase):
         self.fill(1, "t", range(450))
         self.await_offload(1, "t", 100)
         self.checkpoint(1)
-        self.broker(7, RESTORE, first=7)
+        self.broker(7, RESTORE, FORCE, first=7)
         self.cli(1, "--yes", "topics", "delete", "t")
         self.nodes[1].wait_for_log("generation 2")
         self.nodes[1].end()
@@ -207,6 +208,28 @@ class Restore(BucketCase):
             survivor, "--yes", "cluster", "unclean-seal", "t", "--reason=lost").returncode == 0)
         self.assert_holds(survivor, "t", range(250))
         self.checkpoint(survivor)
+
+    def test_a_recovery_keeps_the_records_that_only_the_bucket_has(self) -> None:
+        for number in (1, 2, 3):
+            self.broker(number, "--monitor-check-ms=500", "--object-store-checkpoints-kept=1")
+        self.create(1, "t", {"segment.bytes": str(1 << 20), "retention.ms": "-1",
+                             "walrus.replication.factor": "1", "walrus.leader.rotation": "off"})
+        self.fill(1, "t", range(250))
+        for number in (1, 2, 3):  # Afterwards, each broker knows the extents.
+            self.checkpoint(number)
+        survivor = self.kill_leader("t")
+        for node in self.nodes.values():
+            node.kill()
+        report = self.cli(survivor, "--yes", "cluster", "recover", f"--data-dir={self.data_dir}",
+                          f"--node-id={survivor}")
+        self.assertRegex(report, r"249 +kept: only in the object store")
+        self.nodes[survivor].start()
+        self.checkpoint(survivor)
+        self.cli(survivor, "--yes", "cluster", "object-store", "--release-earlier")
+        self.checkpoint(survivor)
+        self.assert_holds(survivor, "t", range(250))
+        self.broker(7, RESTORE, "--object-store-read-only", first=7)
+        self.assert_holds(7, "t", range(250))
 
     def test_an_empty_bucket_is_not_restored(self) -> None:
         done = run_walrusd(f"--data-dir={self.data_dir}", *ANY_PORTS, *self.bucket.flags, RESTORE,

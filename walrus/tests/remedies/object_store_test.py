@@ -10,6 +10,7 @@ from lib.waiting import until
 from remedy_case import KAFKA_STORAGE_ERROR, RemedyCase, main, printed_command
 
 TIERED = "-c remote.storage.enable=true -c walrus.segment.records=1 -c walrus.leader.rotation=off"
+FORCED_RESTORE = ["--restore-from-object-store", "--restore-over-running-cluster"]
 ANY_LAG = {"1024 * 1024 * 1024": "0"}
 
 
@@ -125,12 +126,22 @@ class Bucket(RemedyCase):
         cluster = self.start_with_bucket()
         topic = self.topic_with_record()
         self.cli("cluster checkpoint")
-        restored = cluster.add(9, join=None, flags=["--restore-from-object-store"])
+        restored = cluster.add(9, join=None, flags=FORCED_RESTORE)
         restored.wait_until_ready()
         self.expect_finding("another cluster was restored")
         for broker_id in (1, 2, 3):
             cluster[broker_id].kill()
         self.expect_record(topic)
+        self.cli("cluster checkpoint")
+        self.expect_working_bucket()
+
+    def test_a_cluster_takes_its_bucket_back(self):
+        cluster = self.start_with_bucket()
+        self.cli("cluster checkpoint")
+        mistake = cluster.add(9, join=None, flags=FORCED_RESTORE)
+        mistake.wait_until_ready()
+        mistake.kill()
+        cluster.first.run(printed_command(self.expect_finding("another cluster was restored")))
         self.cli("cluster checkpoint")
         self.expect_working_bucket()
 

@@ -4,6 +4,7 @@
 #include <poll.h>
 
 #include <algorithm>
+#include <array>
 
 #include "walrus/base/clock.h"
 #include "walrus/base/printable.h"
@@ -48,6 +49,10 @@ ExitCode show_object_store(const Context& context) {
     print_line("location:          {}{}", field_text(*status, "url"),
                status->value("read_only", false) ? " (read-only)" : "");
     print_line("generation:        {}", field_text(*status, "generation"));
+    if (status->value("earlier_checkpoints", 0) > 0)
+        print_line(
+            "earlier ones:      {} checkpoints are kept until you run this with --release-earlier",
+            field_text(*status, "earlier_checkpoints"));
     print_line("objects:           {} with {}, of which {} are no longer in use",
                field_text(*status, "objects"), mebibytes_text(*status, "size_bytes"),
                field_text(*status, "released_objects"));
@@ -61,17 +66,34 @@ ExitCode show_object_store(const Context& context) {
     return context.finish(code);
 }
 
-ExitCode reinitialize_object_store(const Context& context) {
-    if (!context.confirmed("Give up the old bucket, and upload all local records again?"))
-        return ExitCode::kUsage;
+struct StoreOperation {
+    const char* name;  // It is the name of the flag and of the endpoint.
+    const char* help;
+    const char* question;
+    const char* next_step;
+};
+
+constexpr auto kStoreOperations = std::to_array<StoreOperation>({
+    {"reinitialize", "Start again in an empty location, after the bucket was lost for good",
+     "Give up the old bucket, and upload all local records again?",
+     "run `walrus-cli cluster checkpoint` next"},
+    {"take-back", "Own the bucket again, after a restore has fenced this cluster by mistake",
+     "Stop the restored cluster from using the bucket?",
+     "run `walrus-cli cluster checkpoint` next"},
+    {"release-earlier", "Delete the checkpoints from before the last restore or recovery",
+     "Delete the checkpoints of earlier generations, and all records that only they have?",
+     "the cleanup will delete their unused objects"},
+});
+
+ExitCode change_object_store(const Context& context, const StoreOperation& operation) {
+    if (!context.confirmed(operation.question)) return ExitCode::kUsage;
     const Result<Json> response =
-        object_store_response(context.post(std::string(kObjectStorePath) + "/reinitialize"));
+        object_store_response(context.post(fmt::format("{}/{}", kObjectStorePath, operation.name)));
     if (!response) return context.fail(response.error());
     if (context.json())
         print_json(context, *response);
     else
-        print_line("{}; run `walrus-cli cluster checkpoint` next",
-                   field_text(*response, "message"));
+        print_line("{}; {}", field_text(*response, "message"), operation.next_step);
     return context.finish();
 }
 
@@ -127,9 +149,13 @@ ExitCode take_checkpoint(const Context& context) {
 void add_cluster_object_store(CLI::App& cluster, Context& context) {
     CLI::App* show = cluster.add_subcommand(
         "object-store", "Show the object store, its last checkpoint, and this broker's uploads");
-    const CLI::Option* reinitialize =
-        show->add_flag("--reinitialize")
-            ->description("Start again in an empty location, after the bucket was lost for good");
+    std::vector<CLI::Option*> flags;
+    for (const StoreOperation& operation : kStoreOperations) {
+        CLI::Option* const flag =
+            show->add_flag(fmt::format("--{}", operation.name))->description(operation.help);
+        for (CLI::Option* const other : flags) flag->excludes(other);
+        flags.push_back(flag);
+    }
     show->footer(
         "\nExamples:\n"
         "  walrus-cli cluster object-store\n"
@@ -137,9 +163,13 @@ void add_cluster_object_store(CLI::App& cluster, Context& context) {
         "  walrus-cli --yes cluster object-store --reinitialize\n\n"
         "Exit codes: 0 nothing has failed, 1 something has failed, 2 the request is impossible,\n"
         "3 there is no object store, 4 the broker is unreachable.");
-    show->callback([&context, reinitialize] {
-        const auto work = reinitialize->count() > 0 ? reinitialize_object_store : show_object_store;
-        context.work = [&context, work] { return work(context); };
+    show->callback([&context, flags] {
+        context.work = [&context] { return show_object_store(context); };
+        for (std::size_t i = 0; i < flags.size(); ++i)
+            if (flags[i]->count() > 0)
+                context.work = [&context, i] {
+                    return change_object_store(context, kStoreOperations.at(i));
+                };
     });
     CLI::App* take = cluster.add_subcommand(
         "checkpoint", "Write a checkpoint to the object store now, and wait until it is complete");

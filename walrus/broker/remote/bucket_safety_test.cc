@@ -1,0 +1,162 @@
+// Operations beside checkpoints, restores and offloads that must not cost records.
+#include "walrus/broker/testing/test_remote.h"
+
+namespace walrus::broker {
+namespace {
+
+class BucketSafety : public ::testing::Test {
+public:
+    using Texts = RemoteCluster::Texts;
+    using StoreFault = testing::MemoryObjectStore::Fault;
+    static constexpr std::uint64_t kHourMs = 3'600'000;
+
+    static RemoteStorage& storage_of(RemoteCluster& cluster) {
+        return *cluster.world_[cluster.world_.controller()].remote_storage();
+    }
+    static std::unique_ptr<RemoteCluster> restore(TestBucket& from,
+                                                  const RestoreRequest& request = {}) {
+        return std::make_unique<RemoteCluster>(from.options(kHourMs), request, 1);
+    }
+    void restart_with(cluster::NodeId broker, TestBucket& other, const std::string& suffix) {
+        RemoteOptions options = world.broker_options.remote->options();
+        options.location_suffix = suffix;
+        contexts.push_back(world.broker_options.remote);
+        world.broker_options.remote = std::make_shared<RemoteContext>(other.store, options);
+        running.restart(broker);
+    }
+    bool reports(const std::string& text) {
+        return world.run_until(
+            [&] { return running.status().checkpoint_progress.find(text) != std::string::npos; });
+    }
+    // Requests a checkpoint, and returns a function that waits for it.
+    std::function<bool()> begin_checkpoint() {
+        storage_of(running).request_checkpoint([](const auto&) {});
+        return [this, earlier = running.status().last_checkpoint] {
+            return world.run_until([&] { return running.status().last_checkpoint != earlier; });
+        };
+    }
+
+    TestBucket bucket;
+    TestBucket copy;
+    std::vector<std::shared_ptr<RemoteContext>> contexts;  // Running brokers refer to them.
+    RemoteCluster running{bucket.options(kHourMs)};
+    World& world = running.world_;
+};
+
+TEST_F(BucketSafety, ATopicThatIsDeletedDuringItsUploadIsLeftOutWhole) {
+    ASSERT_TRUE(world.create(world.controller(), {.name = "t", .partitions = 3}));
+    ASSERT_NE(running.checkpoint(), 0U);
+    running.fill("t", 1);
+    bucket.store.fault_of = [](const std::string& key) {
+        return key.starts_with("objects/") ? StoreFault::kRejected : StoreFault::kNone;
+    };
+    const auto completes = begin_checkpoint();
+    ASSERT_TRUE(reports("1 of 3 partitions"));
+    ASSERT_TRUE(world.drop(1, "t"));
+    ASSERT_TRUE(completes());
+    EXPECT_TRUE(restore_cluster(bucket.store, {})->metadata.topics.empty());
+}
+
+TEST_F(BucketSafety, APurgeWaitsForTheUploadInsteadOfVoidingTheCheckpoint) {
+    running.make("t");
+    ASSERT_NE(running.checkpoint(), 0U);
+    const Texts written = running.fill("t", 200);
+    ASSERT_TRUE(world.commit(world.controller(), "streams", "t", 2));
+    const auto completes = begin_checkpoint();
+    const RemoteStorage& leader = *world[world.leader("t")].remote_storage();
+    ASSERT_TRUE(world.run_until([&] { return leader.status().waiting_partitions > 0; }));
+    bool is_purged = false;
+    running.view("t").delete_records(Offset{200},
+                                     [&](const Status& status) { is_purged = status.has_value(); });
+    ASSERT_TRUE(completes());
+    EXPECT_TRUE(world.run_until([&] { return is_purged; }, 2'000));
+    EXPECT_EQ(restore(bucket)->committed("t"), written);
+}
+
+TEST_F(BucketSafety, ACorruptObjectIsUploadedAgainBeforeItsSegmentsAreDeleted) {
+    running.make("t", {{"walrus.segment.records", "10"}, {"retention.ms", "-1"}});
+    const Texts written = running.fill("t", 35);
+    ASSERT_NE(running.checkpoint(), 0U);
+    bucket.objects.at(bucket.names("objects").front())[30] ^= 1;
+    ASSERT_TRUE(
+        world.configure(1, "t", {{"remote.storage.enable", "true"}, {"local.retention.ms", "0"}}));
+    ASSERT_TRUE(running.await_offload("t", 20));
+    EXPECT_EQ(running.committed("t"), written);
+}
+
+TEST_F(BucketSafety, ARestoreDoesNotFenceAClusterThatResponds) {
+    ASSERT_NE(running.checkpoint(), 0U);
+    const RestoreRequest request{.owner = 7, .pause = [&](std::uint64_t ms) { world.run_for(ms); }};
+    EXPECT_TRUE(
+        restore_cluster(bucket.store, request).error().message.starts_with("a running cluster"));
+    EXPECT_EQ(last_generation(bucket.store).value(), 1U);
+    for (const cluster::NodeId broker : world.running()) world.kill(broker);
+    EXPECT_TRUE(restore_cluster(bucket.store, request));
+    EXPECT_TRUE(bucket.names("probes").empty());
+}
+
+TEST_F(BucketSafety, AClusterThatWasFencedByMistakeKeepsItsHistoryAndTakesTheBucketBack) {
+    running.make_tiered("t");
+    const CheckpointId empty = running.checkpoint();
+    const Texts written = running.fill("t", 55);
+    ASSERT_TRUE(running.await_offload("t", 40));
+    const auto mistake = restore(bucket, {.checkpoint = empty, .owner = 1});
+    for (int i = 0; i < 3; ++i) ASSERT_NE(mistake->checkpoint(), 0U);
+    mistake->world_.run_for(15'000);
+    EXPECT_GT(mistake->status().earlier_checkpoints, 0U);
+    EXPECT_EQ(running.committed("t"), written);
+
+    storage_of(running).take_back([](const Status& status) { EXPECT_TRUE(status); });
+    ASSERT_EQ(cluster::generation_of(running.checkpoint()), 3U);
+    EXPECT_EQ(mistake->checkpoint(), 0U);
+    storage_of(running).release_earlier(
+        [](const Result<std::size_t>& count) { EXPECT_TRUE(count); });
+    world.run_for(5'000);
+    EXPECT_EQ(cluster::generation_of(list_checkpoints(bucket.store)->front()), 3U);
+    EXPECT_EQ(restore(bucket)->committed("t"), written);
+}
+
+TEST_F(BucketSafety, AMoveWritesToNeitherBucketUntilTheCopyIsComplete) {
+    running.make_tiered("t");
+    ASSERT_NE(running.checkpoint(), 0U);
+    copy.objects = bucket.objects;
+    running.fill("t", 35);
+    ASSERT_TRUE(running.await_offload("t", 20));
+    restart_with(3, copy, " at the copy");
+    ASSERT_TRUE(reports("disagree on the location"));
+    world.run_for(2'000);
+    const std::vector<std::string> before = bucket.names("objects");
+    running.fill("t", 35, 35);
+    for (const cluster::NodeId broker : {2U, 1U}) restart_with(broker, copy, " at the copy");
+    ASSERT_TRUE(reports("copy the old location again"));
+    EXPECT_EQ(bucket.names("objects"), before);
+    EXPECT_TRUE(copy.names("objects").empty());
+    copy.objects = bucket.objects;
+    ASSERT_NE(running.checkpoint(), 0U);
+    EXPECT_EQ(restore(copy)->committed("t").size(), 70U);
+}
+
+TEST_F(BucketSafety, BrokersMayReachOneBucketUnderDifferentNames) {
+    running.make_tiered("t");
+    ASSERT_NE(running.checkpoint(), 0U);
+    restart_with(3, bucket, " at another endpoint");
+    running.fill("t", 35);
+    world.run_for(5'000);
+    EXPECT_NE(running.checkpoint(), 0U);
+    EXPECT_TRUE(world[3].remote_storage()->status().failures.empty());
+}
+
+TEST_F(BucketSafety, TurningTieringOffKeepsTheKeysOfARestoredCompactedTopic) {
+    running.make("t", {{"cleanup.policy", "compact"},
+                       {"remote.storage.enable", "true"},
+                       {"min.compaction.lag.ms", "3600000"}});
+    running.append("t", {"key=1"});
+    ASSERT_NE(running.checkpoint(), 0U);
+    const auto next = restore(bucket);
+    EXPECT_FALSE(next->world_.configure(
+        1, "t", {{"remote.storage.enable", "false"}, {"remote.log.delete.on.disable", "true"}}));
+    EXPECT_EQ(next->committed("t"), Texts{"key=1"});
+}
+
+}  // namespace
+}  // namespace walrus::broker
