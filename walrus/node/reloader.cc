@@ -17,7 +17,8 @@ namespace walrus::node {
 namespace {
 
 std::vector<std::string> client_security_paths(const Config& config) {
-    std::vector<std::string> paths = {config.client_rules, config.admin_token_file};
+    std::vector<std::string> paths = {config.client_rules, config.admin_token_file,
+                                      config.imported.jaas_file};
     const auto add = [&](const net::TlsFiles& files) {
         paths.insert(paths.end(), {files.certificate, files.key, files.authority});
     };
@@ -111,8 +112,14 @@ void Reloader::on_sighup(const Result<ResolvedConfig>& read) {
 void Reloader::reload_client_security(Config& wanted) {
     Config next = config_.config;
     keep_door_settings(wanted, next);
-    const Status loaded = client_files_->reload_now(client_security_paths(next),
-                                                    [&] { return server_->secure_clients(next); });
+    const Status loaded = client_files_->reload_now(client_security_paths(next), [&]() -> Status {
+        // A properties file that was cut short is still valid.
+        if (!config_.config.super_users.empty() && next.super_users.empty() &&
+            next.client_rules.empty())
+            return Error{Errc::kInvalidArgument,
+                         "removing super_users or authorizer.class.name requires a restart"};
+        return server_->secure_clients(next);
+    });
     if (loaded)
         return log(LogLevel::kInfo,
                    "SIGHUP: reloaded the client security settings and files; TLS changes apply to "

@@ -93,8 +93,9 @@ std::map<std::string, std::string> jaas_options(std::string_view entry) {
         value.clear();
         std::size_t at = is_quoted ? 1 : 0;
         for (; at < entry.size() && ends.find(entry[at]) == std::string_view::npos; ++at) {
-            if (entry[at] == '\\' && at + 1 < entry.size()) ++at;
-            value += entry[at];
+            const bool is_escape = entry[at] == '\\' && at + 1 < entry.size();
+            value += decode_escapes(entry.substr(at, is_escape ? 2 : 1));
+            at += is_escape ? 1 : 0;
         }
         entry.remove_prefix(std::min(entry.size(), at + 1));
     }

@@ -1,6 +1,8 @@
 #include "compare/kafka/properties/tls_settings.h"
 
 #include <fmt/format.h>
+#include <openssl/err.h>
+#include <openssl/pem.h>
 #include <openssl/ssl.h>
 
 #include <algorithm>

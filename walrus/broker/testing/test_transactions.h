@@ -21,7 +21,7 @@ protected:
                                 std::optional<RestoreRequest> restore = {},
                                 std::uint64_t seed_offset = 0)
         : world_(seed_ + seed_offset) {
-        world_.restore = restore;
+        world_.restore = std::move(restore);
         world_.broker_options = std::move(options);
         world_.holds_cluster_version = holds_cluster_version;
         world_.make(3);

@@ -38,6 +38,9 @@ void TopicUpdater::metadata_applied() {
 std::string TopicUpdater::defaults() const {
     AnnouncedDefaults announced = announced_defaults(core_.state());
     announced[core_.self()] = own_;
+    // In a new cluster, the broker that happens to start first must not decide a disputed
+    // retention.
+    if (core_.state().data().topics.empty()) return agreed_defaults("", announced);
     return agreed_defaults(core_.state().note(kTopicDefaultsNote).text, announced);
 }
 

@@ -4,6 +4,7 @@ walrus_room(cluster_member
           member_file.h min_in_sync_restorer.h settings.h disks/store_layout.h
           disks/replica_location.h voter_selection.h jobs.h
           joining/join_message.h joining/seed_discovery.h
+          joining/seed_registry.h
   SOURCES joining/admission.cc calls.cc joining/claims.cc departure.cc joining/first_member.cc
           joining/join_message.cc joining/joining.cc
           member.cc member_file.cc member_impl.cc member_peers.cc operation_codec.cc operators.cc

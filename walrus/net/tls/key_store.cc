@@ -1,6 +1,8 @@
 #include "walrus/net/tls/key_store.h"
 
 #include <dlfcn.h>
+#include <openssl/err.h>
+#include <openssl/pem.h>
 #include <openssl/pkcs12.h>
 #include <openssl/provider.h>
 #include <openssl/sha.h>
@@ -184,7 +186,32 @@ Result<StoreEntries> read_jks(std::string_view content, const std::string& passw
     return store;
 }
 
-Result<StoreEntries> read_pkcs12(std::string_view content, const std::string& password) {
+// Returns the certificates that have the attribute with which keytool marks a trusted entry.
+std::vector<X509Pointer> marked_certificates(const PKCS12* file, const std::string& password) {
+    const OpenSslPointer<ASN1_OBJECT, ASN1_OBJECT_free> mark(
+        OBJ_txt2obj("2.16.840.1.113894.746875.1.1", 1));
+    std::vector<X509Pointer> marked;
+    STACK_OF(PKCS7)* const safes = PKCS12_unpack_authsafes(file);
+    for (int i = 0; i < sk_PKCS7_num(safes); ++i) {
+        PKCS7* const safe = sk_PKCS7_value(safes, i);
+        STACK_OF(PKCS12_SAFEBAG)* const bags =
+            PKCS7_type_is_data(safe) ? PKCS12_unpack_p7data(safe)
+                                     : PKCS12_unpack_p7encdata(safe, password.c_str(), -1);
+        for (int j = 0; j < sk_PKCS12_SAFEBAG_num(bags); ++j) {
+            const PKCS12_SAFEBAG* const bag = sk_PKCS12_SAFEBAG_value(bags, j);
+            X509Pointer certificate(PKCS12_SAFEBAG_get1_cert(bag));
+            if (certificate != nullptr &&
+                X509at_get_attr_by_OBJ(PKCS12_SAFEBAG_get0_attrs(bag), mark.get(), -1) >= 0)
+                marked.push_back(std::move(certificate));
+        }
+        sk_PKCS12_SAFEBAG_pop_free(bags, PKCS12_SAFEBAG_free);
+    }
+    sk_PKCS7_pop_free(safes, PKCS7_free);
+    return marked;
+}
+
+Result<StoreEntries> read_pkcs12(std::string_view content, const std::string& password,
+                                 Pkcs12Trust trust) {
     const unsigned char* data = unsigned_data(content);
     const OpenSslPointer<PKCS12, PKCS12_free> file(
         d2i_PKCS12(nullptr, &data, static_cast<long>(content.size())));
@@ -218,12 +245,17 @@ Result<StoreEntries> read_pkcs12(std::string_view content, const std::string& pa
         if (issuer == store.trusted.end() || X509_cmp(issuer->get(), last) == 0) break;
         store.chain.emplace_back(X509_dup(issuer->get()));
     }
+    if (trust == Pkcs12Trust::kAsJava) {
+        store.trusted = marked_certificates(file.get(), password);
+        if (own != nullptr) store.trusted.emplace_back(X509_dup(own));
+    }
     return store;
 }
 
-Result<StoreEntries> read_store(std::string_view content, const std::string& password) {
+Result<StoreEntries> read_store(std::string_view content, const std::string& password,
+                                Pkcs12Trust trust = Pkcs12Trust::kAll) {
     if (store_format(content) == StoreFormat::kJks) return read_jks(content, password);
-    if (store_format(content) == StoreFormat::kPkcs12) return read_pkcs12(content, password);
+    if (store_format(content) == StoreFormat::kPkcs12) return read_pkcs12(content, password, trust);
     StoreEntries store;
     store.trusted = read_pem_certificates(content);
     return store;
@@ -240,9 +272,9 @@ StoreFormat store_format(std::string_view content) {
 }
 
 Result<TrustedCertificates> trusted_certificates(std::string_view content,
-                                                 const std::string& password) {
+                                                 const std::string& password, Pkcs12Trust trust) {
     const LegacyCipherScope ciphers;
-    const auto store = read_store(content, password);
+    const auto store = read_store(content, password, trust);
     if (!store) return store.error();
     if (store->trusted.empty())
         return Error{Errc::kInvalidArgument, "it has no trusted certificate"};

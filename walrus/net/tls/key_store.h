@@ -18,10 +18,14 @@ struct TrustedCertificates {
     bool are_all_roots = true;  // False if a certificate is not self-signed.
 };
 
+// Java trusts the entries that keytool has marked, and a key's own certificate without its issuers.
+enum class Pkcs12Trust { kAll, kAsJava };
+
 // Returns the trusted certificates of a store in any of the three formats.  As in Java, a JKS file
 // is checked for integrity only if there is a password.  Fails with kInvalidArgument.
 Result<TrustedCertificates> trusted_certificates(std::string_view content,
-                                                 const std::string& password);
+                                                 const std::string& password,
+                                                 Pkcs12Trust trust = Pkcs12Trust::kAll);
 
 struct ClientIdentity {
     std::string key_pem;    // Not encrypted.  It is empty if the store has no private key.

@@ -1,5 +1,7 @@
 #include "walrus/net/tls/store_files.h"
 
+#include <openssl/err.h>
+#include <openssl/pem.h>
 #include <openssl/ssl.h>
 
 #include <cerrno>
@@ -42,7 +44,7 @@ Result<std::vector<X509Pointer>> read_truststore(const std::string& path,
                                                  const StorePasswords& passwords) {
     const auto content = read_store_file(path);
     if (!content) return content.error();
-    const auto trusted = trusted_certificates(*content, passwords.truststore);
+    const auto trusted = trusted_certificates(*content, passwords.truststore, Pkcs12Trust::kAsJava);
     if (!trusted) return trusted.error();
     return read_pem_certificates(trusted->pem);
 }

@@ -60,12 +60,16 @@ struct ImportedConfig {
     std::optional<std::map<std::string, std::string>> users = {};
     // These listeners check PLAIN only against their own users from JAAS.
     std::map<std::string, std::map<std::string, std::string>> plain_users = {};
+    // The users of these listeners are read from jaas_file at each reload.
+    std::vector<std::string> jaas_listeners = {};
+    std::string jaas_file = {};
     std::map<std::string, net::StorePasswords> listener_passwords = {};
     std::optional<net::StorePasswords> peer_passwords = {};
     std::uint32_t preferred_node_id = 0;  // A new broker with seeds takes this id if it is unused.
     std::size_t first_brokers = 0;  // Unless it is 0, a new cluster waits for these, not for seeds.
-    bool is_seed_registry = false;  // The process takes the place of a dedicated controller.
-    bool uses_variables = false;    // KAFKA_* variables are in effect without a properties file.
+    bool has_replication_factor = false;  // The property default.replication.factor is set.
+    bool is_seed_registry = false;        // The process takes the place of a dedicated controller.
+    bool uses_variables = false;  // KAFKA_* variables are in effect without a properties file.
 };
 
 struct Config {

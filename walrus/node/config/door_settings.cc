@@ -9,6 +9,7 @@
 
 #include "walrus/base/log.h"
 #include "walrus/node/config/listener_security.h"
+#include "walrus/node/properties/jaas.h"
 
 namespace walrus::node {
 
@@ -35,6 +36,17 @@ Result<kafka::Admission> load_admission(const Config& config, const oauth::Token
     if (!users) return users.error();
     for (const auto& [listener, passwords] : config.imported.plain_users)
         admission.plain_users[listener] = kafka::Users::from_passwords(passwords, random);
+    for (const std::string& listener : config.imported.jaas_listeners) {
+        const Result<std::string> text = read_config_text(config.imported.jaas_file);
+        if (!text) return text.error();
+        const auto passwords = properties::jaas_users(*text, listener);
+        if (!passwords || text->find("${") != std::string::npos)
+            return Error{Errc::kInvalidArgument,
+                         fmt::format("JAAS file {} must have a complete PlainLoginModule for the "
+                                     "listener '{}', and no Java system properties",
+                                     config.imported.jaas_file, listener)};
+        admission.plain_users[listener] = kafka::Users::from_passwords(*passwords, random);
+    }
     admission.users = *std::move(users);
     return admission;
 }
@@ -91,6 +103,8 @@ void keep_door_settings(const Config& from, Config& to) {
     to.super_users = from.super_users;
     to.allow_everyone_if_no_acl_found = from.allow_everyone_if_no_acl_found;
     to.imported.plain_users = from.imported.plain_users;
+    to.imported.jaas_file = from.imported.jaas_file;
+    to.imported.jaas_listeners = from.imported.jaas_listeners;
     to.imported.users = from.imported.users;
     to.imported.listener_passwords = from.imported.listener_passwords;
     to.ssl_principal_mapping_rules = from.ssl_principal_mapping_rules;

@@ -5,6 +5,7 @@
 
 #include <vector>
 
+#include "walrus/base/text.h"
 #include "walrus/broker/topics/topic_config_table.h"
 #include "walrus/node/config/group_settings.h"
 #include "walrus/node/config/listener_security.h"
@@ -77,6 +78,10 @@ kafka::KafkaOptions kafka_options(const Config& config, const std::string& addre
         {.name = "walrus.durability",
          .value = std::string(wal::durability_class_name(config.durability))},
     };
+    for (const broker::ConfigEntry& entry : config.topic_defaults)
+        if (config.imported.has_replication_factor && entry.name.ends_with(".replication.factor"))
+            options.strict_replication_factor =
+                static_cast<std::uint32_t>(leading_number(entry.value));
     add_topic_defaults(config, options.broker_configs);
     for (broker::ConfigEntry& entry : share_broker_configs(config))
         options.broker_configs.push_back(std::move(entry));

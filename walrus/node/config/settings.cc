@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "walrus/base/amount.h"
+#include "walrus/node/config/authorizer_settings.h"
 #include "walrus/node/config/config.h"
 #include "walrus/node/config/group_settings.h"
 #include "walrus/node/config/listener_security.h"
@@ -333,14 +334,6 @@ std::vector<Setting> authentication_settings() {
                 "client_rules", "FILE",
                 "File with ACLs, one per line, such as 'allow alice read topic:orders'. Setting it "
                 "turns authorization on. Without authorization, every client has full access.")),
-        text<&C::super_users>(
-            "super_users", "LIST",
-            "Principals that may do everything, such as 'User:admin;User:CN=operator'. Setting it "
-            "turns authorization on (Kafka: super.users)."),
-        on_off<&C::allow_everyone_if_no_acl_found>(
-            "allow_everyone_if_no_acl_found",
-            "Allow every operation on a resource that no ACL matches. Setting it turns "
-            "authorization on (Kafka: allow.everyone.if.no.acl.found)."),
         text<&C::ssl_principal_mapping_rules>(
             "ssl_principal_mapping_rules", "RULES",
             "Rules that map the subject of a client certificate to a principal name, separated by "
@@ -581,6 +574,7 @@ std::vector<Setting> make_settings() {
     add("Admin listener", admin_settings());
     add("TLS for clients", client_tls_settings());
     add("Authentication and authorization", authentication_settings());
+    add("Authentication and authorization", authorizer_settings());
     add("OAuth (SASL/OAUTHBEARER)", oauth_settings());
     add("Topics", topic_settings());
     add("Consumer groups", group_settings());

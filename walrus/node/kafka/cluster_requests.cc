@@ -166,7 +166,12 @@ void describe_asked(const Context& context, const MetadataAnswer& answer,
         topic.error = ErrorCode::kTopicAuthorizationFailed;
         return;
     }
-    broker::TopicSpec spec{.name = name, .partitions = context.options.default_partitions};
+    const std::uint32_t factor = context.options.strict_replication_factor;
+    if (factor > 1 && factor > context.broker.cluster().brokers.size())
+        return;  // The client retries.
+    broker::TopicSpec spec{.name = name,
+                           .partitions = context.options.default_partitions,
+                           .replication_factor = factor};
     context.broker.create_topic(std::move(spec), false,
                                 [context, answer, index, name](const Status& status) {
                                     MetadataTopicResponse& made = answer->response.topics[index];

@@ -92,7 +92,12 @@ Refusal make_spec(const Context& context, const broker::ClusterDescription& clus
     spec.partitions = topic.num_partitions == -1 ? context.options.default_partitions
                                                  : static_cast<std::uint32_t>(topic.num_partitions);
     const std::size_t brokers = cluster.brokers.size();
-    const std::int16_t factor = topic.replication_factor;
+    std::int64_t factor = topic.replication_factor;
+    if (factor == -1 && context.options.strict_replication_factor != 0 &&
+        std::ranges::none_of(topic.configs, [](const auto& each) {
+            return each.name == "walrus.replication.factor";
+        }))
+        factor = context.options.strict_replication_factor;
     if (factor == -1) return {};  // As the broker thinks best.
     if (static_cast<std::size_t>(factor) > brokers)
         return {ErrorCode::kInvalidReplicationFactor, "the replication factor must be 1 to " +

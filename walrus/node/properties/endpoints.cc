@@ -115,6 +115,13 @@ std::optional<Endpoints> read_endpoints(Translation& translation) {
     }
     endpoints.controller.protocol =
         protocol_of(translation, endpoints.source, controllers.front(), true);
+    if (!endpoints.clients.empty() && !inter_broker.empty() && inter_broker != "plaintext" &&
+        std::ranges::count(controllers, inter_broker) == 0 &&
+        endpoints.clients.front().name != inter_broker &&
+        endpoints.clients.front().protocol != inter_broker)
+        translation.reject(
+            endpoints.source,
+            fmt::format("the inter-broker listener '{}' is missing", printable(inter_broker)));
     if (translation.problems.size() > earlier_problems) return std::nullopt;
     if (endpoints.is_controller_only ? endpoints.controller.bound.port != 0
                                      : !endpoints.clients.empty())
@@ -125,6 +132,7 @@ std::optional<Endpoints> read_endpoints(Translation& translation) {
 }
 
 void translate_listeners(Translation& translation, const Endpoints& endpoints) {
+    constexpr const char* kSpareAdminPort = "5999";  // The image's health check tries it too.
     const Port admin_port = Config().admin_port;
     bool is_admin_port_taken = endpoints.controller.bound.port == admin_port;
     bool is_secured = translation.take({"authorizer.class.name"}) != nullptr;
@@ -144,7 +152,11 @@ void translate_listeners(Translation& translation, const Endpoints& endpoints) {
     // admin listener requires no credentials.
     const bool is_container = translation.imported.uses_variables;
     if (!translation.has_native("admin_port") && (!is_container || is_admin_port_taken))
-        translation.set("admin_port", is_secured && !is_container ? "off" : "0", endpoints.source);
+        translation.set("admin_port",
+                        is_container ? kSpareAdminPort
+                        : is_secured ? "off"
+                                     : "0",
+                        endpoints.source);
 }
 
 }  // namespace walrus::node::properties

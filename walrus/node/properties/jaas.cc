@@ -30,28 +30,46 @@ std::string take_jaas_statement(std::string_view& text) {
     return std::string(protocol::trim_property(statement));
 }
 
-}  // namespace
-
-std::optional<std::map<std::string, std::string>> jaas_users(std::string_view text,
-                                                             std::string_view section) {
-    constexpr std::string_view kUserOption = "user_";
+// Returns the options of a login module.  An entry without its semicolon may have been cut off.
+std::optional<Passwords> module_options(std::string_view text, const std::string& listener,
+                                        std::string_view name) {
     if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
-    std::optional<std::map<std::string, std::string>> users;
+    std::map<std::string, std::optional<Passwords>> sections;
     for (std::string current; !text.empty(); text.remove_prefix(text.empty() ? 0 : 1)) {
         const std::string statement = take_jaas_statement(text);
         if (text.starts_with('{')) current = statement;
-        if (current != section ||
-            !statement.starts_with("org.apache.kafka.common.security.plain.PlainLoginModule"))
-            continue;
-        if (!users) users.emplace();
-        for (const auto& [option, password] : protocol::jaas_options(statement)) {
-            std::string name = option;
-            std::erase(name, '"');
-            if (name.starts_with(kUserOption) && !password.empty())
-                users->emplace(name.substr(kUserOption.size()), password);
-        }
+        std::optional<Passwords>& options = sections[current];
+        if (!statement.starts_with(name) || !text.starts_with(';')) continue;
+        if (!options) options.emplace();
+        options->merge(protocol::jaas_options(statement));
+    }
+    const std::string own = listener + ".KafkaServer";
+    return sections[listener.empty() ? "" : sections.contains(own) ? own : "KafkaServer"];
+}
+
+}  // namespace
+
+std::optional<Passwords> jaas_users(std::string_view text, const std::string& listener) {
+    constexpr std::string_view kUserOption = "user_";
+    const auto options =
+        module_options(text, listener, "org.apache.kafka.common.security.plain.PlainLoginModule");
+    if (!options) return std::nullopt;
+    Passwords users;
+    for (const auto& [option, password] : *options) {
+        std::string name = option;
+        std::erase(name, '"');
+        if (name.starts_with(kUserOption) && !password.empty())
+            users.emplace(name.substr(kUserOption.size()), password);
     }
     return users;
+}
+
+Passwords jaas_scram_login(std::string_view text, const std::string& listener) {
+    Passwords options =
+        module_options(text, listener, "org.apache.kafka.common.security.scram.ScramLoginModule")
+            .value_or(Passwords());
+    if (options["username"].empty() || options["password"].empty()) return {};
+    return {{options["username"], options["password"]}};
 }
 
 }  // namespace walrus::node::properties

@@ -7,9 +7,14 @@
 
 namespace walrus::node::properties {
 
-// Returns the password of each user of the PlainLoginModule in a section, or nothing if the section
-// has no such module.  The value of sasl.jaas.config is one section with the name "".
-std::optional<std::map<std::string, std::string>> jaas_users(std::string_view text,
-                                                             std::string_view section);
+using Passwords = std::map<std::string, std::string>;  // By user.
+
+// In these functions, `text` is the value of sasl.jaas.config if `listener` is empty.  Otherwise it
+// is a JAAS file, of which the section LISTENER.KafkaServer or else KafkaServer applies.
+
+// Returns the users of the PlainLoginModule, or nothing if there is no complete entry for it.
+std::optional<Passwords> jaas_users(std::string_view text, const std::string& listener);
+// Returns the user as whom the broker itself authenticates with the ScramLoginModule, if any.
+Passwords jaas_scram_login(std::string_view text, const std::string& listener);
 
 }  // namespace walrus::node::properties

@@ -129,11 +129,11 @@ void translate_quorum(Translation& translation, const std::optional<Endpoints>& 
     if (counts_from_zero)
         translation.warnings.push_back(
             fmt::format("broker ids start at 1 in Walrus, so node.id {} becomes {}", *id, own_id));
-    if (translation.has_native("seeds")) return;
     if (quorum != nullptr && id_property == nullptr && voters.size() > 1)
         return translation.reject(*quorum, "requires node.id");
-    if (!voters.empty() && endpoints && !has_own_cluster)
+    if (!voters.empty() && endpoints && !translation.has_native("join"))
         return translate_seeds(translation, *endpoints, *quorum, voters, *id);
+    if (translation.has_native("seeds")) return;
     const Property* const roles = translation.take({"process.roles"});
     const bool needs_others =
         voters.size() > 1 || (roles != nullptr && roles->value.find(',') == std::string::npos);

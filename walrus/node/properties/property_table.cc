@@ -151,7 +151,9 @@ void translate_mapping(Translation& translation, const Mapping& mapping, const P
 bool has_broker_property(const PropertyMap& properties) {
     for (const char* const name :
          {"listeners", "advertised.listeners", "process.roles", "node.id", "broker.id", "log.dirs",
-          "zookeeper.connect", "authorizer.class.name"})
+          "zookeeper.connect", "authorizer.class.name", "super.users", "delete.topic.enable",
+          "log.cleaner.enable", "listener.security.protocol.map", "sasl.enabled.mechanisms",
+          "ssl.client.auth", "controller.quorum.voters"})
         if (properties.contains(name)) return true;
     return std::ranges::any_of(
                kMappings,
@@ -173,6 +175,8 @@ void translate_table(Translation& translation) {
             !setting.empty() && !property.value.empty())
             translation.set(setting, translation.take_value({key}), property);
     }
+    translation.imported.has_replication_factor =
+        translation.take({"default.replication.factor"}) != nullptr;
     if (translation.has_native("object_store"))
         translation.take({"remote.log.storage.system.enable"});
 }
@@ -192,7 +196,8 @@ void report_remaining(Translation& translation) {
                 "{}: the name '{}' has a character that is not ASCII; type the line again",
                 property.origin, printable(key)));
         else if (unsupported == kUnsupportedProperties.end())
-            ignored.push_back(property.name);
+            // A name without a dot can be a part of a password that has wrapped onto its own line.
+            ignored.push_back(key.find('.') == std::string::npos ? property.origin : property.name);
         else if (std::ranges::count(split_words(std::string(unsupported->harmless)),
                                     protocol::lower_case_property(property.value)) == 0)
             translation.reject(property, unsupported->reason);

@@ -104,8 +104,8 @@ std::string static_jaas(Translation& translation) {
         std::erase(word, '"');
         if (!word.starts_with(kJaasFlag)) continue;
         word.erase(0, kJaasFlag.size());
-        const Result<std::string> text =
-            translation.host().read(word.substr(word.starts_with("file:") ? 5 : 0));
+        translation.imported.jaas_file = word.substr(word.starts_with("file:") ? 5 : 0);
+        const Result<std::string> text = translation.host().read(translation.imported.jaas_file);
         if (!text)
             translation.reject(*options, text.error().message);
         else if (text->find("${") != std::string::npos)
@@ -120,15 +120,15 @@ void translate_plain_users(Translation& translation, const Endpoint& listener,
                            const Property& source) {
     const Property* const entry = translation.take({listener.key("plain.sasl.jaas.config")});
     const std::string text = entry != nullptr ? entry->value : static_jaas(translation);
-    const std::string own = listener.name + ".KafkaServer";
-    const auto users = jaas_users(text, entry != nullptr                      ? ""
-                                        : text.find(own) != std::string::npos ? own
-                                                                              : "KafkaServer");
-    if (users)
+    const auto users = jaas_users(text, entry != nullptr ? "" : listener.name);
+    if (users && entry == nullptr)
+        translation.imported.jaas_listeners.push_back(listener.name);
+    else if (users)
         translation.imported.plain_users[listener.name] = *users;
     else if (entry != nullptr)
         translation.reject(*entry,
-                           "must use org.apache.kafka.common.security.plain.PlainLoginModule");
+                           "must use org.apache.kafka.common.security.plain.PlainLoginModule, and "
+                           "end with a semicolon");
     else if (translation.imported.users->empty() && !translation.has_native("client_users"))
         translation.reject(source, fmt::format("PLAIN has no users; set {}, or name a JAAS file "
                                                "with a PlainLoginModule in KAFKA_OPTS",
@@ -180,6 +180,28 @@ std::vector<std::string> translate_sasl(Translation& translation, const Endpoint
     return mechanisms;
 }
 
+// Kafka's first SCRAM users come from `kafka-storage format`.  The user as whom its brokers
+// authenticate must be among them, so the properties reveal that one.
+void translate_scram_users(Translation& translation, const Endpoints& endpoints) {
+    const Endpoint& inter_broker = endpoints.clients.front();
+    const std::string mechanism = translation.take_value({"sasl.mechanism.inter.broker.protocol"});
+    Passwords& users = *translation.imported.users;
+    if (inter_broker.has_sasl() && mechanism.starts_with("SCRAM-")) {
+        const std::string entry =
+            translation.take_value({inter_broker.key(mechanism + ".sasl.jaas.config")});
+        users.merge(entry.empty() ? jaas_scram_login(static_jaas(translation), inter_broker.name)
+                                  : jaas_scram_login(entry, ""));
+    }
+    if (users.empty() && !translation.has_native("client_users"))
+        translation.warnings.emplace_back(
+            "a new cluster has no SCRAM users; create them through another listener, or put those "
+            "of `kafka-storage format --add-scram` into a users_file with `walrus-cli users line`");
+    // Without an authorizer, Kafka lets every client change users.  Walrus requires authorization.
+    if (translation.take({"authorizer.class.name"}) == nullptr &&
+        !translation.has_native("client_rules") && !translation.has_native("super_users"))
+        translation.set("allow_everyone_if_no_acl_found", "true", endpoints.source);
+}
+
 struct Scope {
     const Endpoint* listener;
     std::string mechanism;
@@ -218,6 +240,9 @@ void translate_listener_security(Translation& translation, const Endpoints& endp
         for (const std::string& mechanism : translate_sasl(translation, listener, endpoints.source))
             sessions.push_back({&listener, mechanism});
     }
+    if (std::ranges::any_of(
+            sessions, [](const Scope& scope) { return scope.mechanism.starts_with("SCRAM-"); }))
+        translate_scram_users(translation, endpoints);
     if (translation.has_native("client_tls") || translation.has_native("client_login"))
         translation.warnings.emplace_back(
             "client_tls and client_authentication do not secure Kafka's listeners; "

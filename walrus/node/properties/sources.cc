@@ -42,8 +42,14 @@ Result<FileContent> read_either_format(const std::string& path, const Host& host
 
 // Returns the properties that are mounted where Kafka's images look for them.
 Result<PropertyMap> mounted_properties(const Host& host) {
-    for (const char* const directory : {"/mnt/shared/config", "/bitnami/kafka/config"}) {
+    for (const std::string directory :
+         {"/mnt/shared/config", "/bitnami/kafka/config", "/opt/bitnami/kafka/config",
+          "/opt/kafka/config", "/opt/kafka/config/kraft", "/etc/kafka"}) {
         if (!host.list(directory).contains("server.properties")) continue;
+        // A host can have an installation of Kafka in these directories.
+        if ((directory.starts_with("/opt") || directory.starts_with("/etc")) &&
+            !host.list("/usr/libexec/walrus").contains("kafka-command"))
+            continue;
         const std::string path = env::join_path(directory, "server.properties");
         const auto text = host.read(path);
         return text ? parse_property_file(path, *text) : text.error();
@@ -63,6 +69,22 @@ std::string data_dir_of(std::span<const Given> given, std::string directory = Co
     return directory;
 }
 
+bool has_broker(const Host& host, const std::string& directory) {
+    return std::ranges::any_of(host.list(directory),
+                               [](const std::string& name) { return name.starts_with("node_"); });
+}
+
+// Returns true if only the variables ask for TLS, authentication or authorization.
+bool would_drop_security(Translation& translation) {
+    if (translation.has_native("client_tls") || translation.has_native("client_login"))
+        return false;
+    const std::optional<Endpoints> endpoints = read_endpoints(translation);
+    return translation.take({"authorizer.class.name"}) != nullptr ||
+           (endpoints && std::ranges::any_of(endpoints->clients, [](const Endpoint& each) {
+                return each.protocol != "plaintext";
+            }));
+}
+
 // Returns the reason for which the variables do not apply, or "".
 std::string why_variables_are_ignored(const Translation& translation, const std::string& native_dir,
                                       const std::string& translated_dir) {
@@ -77,8 +99,7 @@ std::string why_variables_are_ignored(const Translation& translation, const std:
             return fmt::format(
                 "Walrus's own setting {} is set; remove either that setting or the variables",
                 name);
-    if (std::ranges::any_of(names,
-                            [](const std::string& name) { return name.starts_with("node_"); }))
+    if (has_broker(translation.host(), native_dir))
         return fmt::format(
             "the broker in {} was created without them; to apply them, create the empty file {} "
             "there",
@@ -136,6 +157,9 @@ Result<CombinedSources> combine_sources(const Sources& sources, const Host& host
     const std::vector<Given> last =
         joined({read_environment(sources.environment, warnings), sources.flags});
     const std::vector<Given> native = joined({file->settings, last});
+    if (sources.file.ends_with(".properties") && !file->properties && file->settings.empty())
+        warnings.push_back(
+            fmt::format("{} has no properties, so the defaults apply", sources.file));
     if (sources.is_ephemeral && file->properties)
         return Error{Errc::kInvalidArgument,
                      fmt::format("--ephemeral chooses its own ports and directory, so it cannot "
@@ -157,6 +181,11 @@ Result<CombinedSources> combine_sources(const Sources& sources, const Host& host
     if (!file->properties) {
         const std::string reason = why_variables_are_ignored(translation, data_dir_of(native),
                                                              data_dir_of(combined.given));
+        if (!reason.empty() && !has_broker(host, data_dir_of(native)) &&
+            would_drop_security(translation))
+            return Error{
+                Errc::kInvalidArgument,
+                "the security of the KAFKA_* variables cannot take effect, because " + reason};
         if (!reason.empty()) {
             warnings.push_back("ignoring all KAFKA_* variables, because " + reason);
             return CombinedSources{native};

@@ -134,6 +134,26 @@ TEST_F(KafkaConfigTest, VariablesLeaveExistingDeploymentsAlone) {
     EXPECT_EQ(shown("data_dir"), R"("/other")");
 }
 
+TEST_F(KafkaConfigTest, ANewBrokerDoesNotDropTheSecurityOfItsVariables) {
+    sources.environment = {"KAFKA_LISTENERS=SASL_PLAINTEXT://:9092", "WALRUS_KAFKA_HOST=k1"};
+    EXPECT_THAT(shown("kafka_host"), HasSubstr("cannot take effect"));
+    directories["./data"] = {"node_1"};
+    EXPECT_EQ(shown("kafka_host"), R"("k1")");
+}
+
+TEST_F(KafkaConfigTest, OnlyTheScramLoginThatBrokersUseBecomesAUser) {
+    const std::string scram =
+        "listeners=SASL_PLAINTEXT://:9092\nsasl.enabled.mechanisms=SCRAM-SHA-512\n"
+        "listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config="
+        "org.apache.kafka.common.security.scram.ScramLoginModule required "
+        "username=admin password='a\\\\tb';\n";
+    write(scram);
+    EXPECT_EQ(resolve().value().config.imported.users, Passwords());
+    EXPECT_THAT(warnings, Contains(HasSubstr("--add-scram")));
+    write(scram + "sasl.mechanism.inter.broker.protocol=SCRAM-SHA-512");
+    EXPECT_EQ(resolve().value().config.imported.users, (Passwords{{"admin", "a\tb"}}));
+}
+
 TEST_F(KafkaConfigTest, DataGoesIntoTheVolumeOfKafkasImage) {
     sources.environment = {"KAFKA_CFG_NODE_ID=0", "KAFKA_NODE_ID=5"};
     files["/proc/self/mounts"] = "tmpfs /tmp tmpfs rw 0 0\n/dev/sda /bitnami ext4 rw 0 0\n";
@@ -151,7 +171,9 @@ TEST(JaasUsers, CommentsAndOtherSectionsDefineNoUsers) {
             // user_d="5"
             user_e="x//;{\"}" "user_f@g" = plain;
         };)",
-                                  "KafkaServer");
+                                  "outer");
+    EXPECT_FALSE(
+        jaas_users(R"(org.apache.kafka.common.security.plain.PlainLoginModule user_a="cu)", ""));
     EXPECT_EQ(users, (std::map<std::string, std::string>{{"e", "x//;{\"}"}, {"f@g", "plain"}}));
 }
 

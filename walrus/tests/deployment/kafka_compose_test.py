@@ -51,10 +51,13 @@ class KafkaCompose(unittest.TestCase):
                 controller_quorum_voters="0@kafka-0:9093,1@kafka-1:9093,2@kafka-2:9093",
                 listeners="PLAINTEXT://:9092,CONTROLLER://:9093,EXTERNAL://:9094",
                 advertised_listeners=f"PLAINTEXT://:9092,EXTERNAL://localhost:{9094 + n}",
-                listener_security_protocol_map="EXTERNAL:PLAINTEXT", num_partitions=3)}
+                listener_security_protocol_map="EXTERNAL:PLAINTEXT", num_partitions=3,
+                log_retention_hours=24 if n == 0 else -1)}
             for n in range(3)})
         kcat("localhost:9094", "-P", lines="one\n")
         self.assertIn("broker 3 at localhost:9096", kcat("localhost:9096", "-L"))
+        self.assertRegex(services["kafka-0"].run("walrus-cli -o jsonl topics config orders")
+                         .stdout, r'"retention.ms"\D*-1')
         self.recreate(*services.values())
         self.assertEqual(kcat("kafka-1:9092", "-Ceq"), "one\n")
 

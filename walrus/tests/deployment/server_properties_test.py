@@ -2,6 +2,7 @@
 
 import os
 import re
+import signal
 import ssl
 import subprocess
 import tempfile
@@ -16,6 +17,7 @@ from lib.waiting import until
 from listener_security_test import TOPIC_AUTHORIZATION_FAILED, authenticates
 
 PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule required"
+UNKNOWN_TOPIC, INVALID_REPLICATION_FACTOR = 3, 38
 MANUAL = Path(__file__).resolve().parents[2] / "docs/kafka/configuration.md"
 
 
@@ -40,13 +42,15 @@ class ServerProperties(unittest.TestCase):
             walrus.file.check.interval.ms=100
             {properties}""")
 
-    def start(self):
-        broker = self.enterContext(subprocess.Popen([*self.command, "--loops=3"], text=True,
-                                                    stdout=subprocess.PIPE))
+    def start(self, **variables):
+        broker = self.enterContext(subprocess.Popen(
+            [*self.command, "--loops=3", f"--log-file={self.files}/log"], text=True,
+            stdout=subprocess.PIPE, env=os.environ | variables))
         self.addCleanup(broker.kill)
         self.assertEqual(broker.stdout.readline(),
                          f"walrusd ready client=off kafka=127.0.0.1:{self.first} admin=off\n")
         self.assertTrue((self.files / "data/node_7").is_dir())
+        return broker
 
     def connect(self, port):
         return self.enterContext(Wire(f"127.0.0.1:{port}"))
@@ -59,7 +63,7 @@ class ServerProperties(unittest.TestCase):
             authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
             super.users=User:admin;
             allow.everyone.if.no.acl.found=true""")
-        self.start()
+        broker = self.start()
         self.assertFalse(authenticates(self.connect(self.second), "admin"))
         admin, app = self.connect(self.first), self.connect(self.second)
         self.assertTrue(authenticates(admin, "admin") and authenticates(app, "app"))
@@ -71,6 +75,23 @@ class ServerProperties(unittest.TestCase):
                         "acls", "add", "allow", "other", "read", "topic:pay*"], check=True)
         until("the ACL applies", lambda: app.topic_error(b"payroll") == TOPIC_AUTHORIZATION_FAILED)
         self.assertEqual((app.topic_error(b"open"), admin.topic_error(b"payroll")), (0, 0))
+        self.file.write_text(self.file.read_text().split("authorizer")[0])
+        broker.send_signal(signal.SIGHUP)
+        until("the reload", lambda: "reopened" in (self.files / "log").read_text())
+        self.assertEqual(app.topic_error(b"payroll"), TOPIC_AUTHORIZATION_FAILED)
+
+    def test_a_jaas_file_is_reloaded_and_the_replication_factor_is_not_lowered(self):
+        self.write("SASL_PLAINTEXT", "sasl.enabled.mechanisms=PLAIN\ndefault.replication.factor=3")
+        jaas = self.files / "jaas.conf"
+        jaas.write_text(f'KafkaServer {{ {PLAIN} user_app="secret"; }};\n')
+        self.start(KAFKA_OPTS=f"-Djava.security.auth.login.config={jaas}")
+        app = self.connect(self.first)
+        self.assertTrue(authenticates(app, "app"))
+        self.assertEqual(app.topic_error(b"t"), UNKNOWN_TOPIC)
+        self.assertEqual(app.create_topic("t")[0], INVALID_REPLICATION_FACTOR)
+        jaas.write_text(jaas.read_text().replace("user_app", "user_other"))
+        until("the reload", lambda: not authenticates(self.connect(self.first), "app"),
+              interval_s=0.2)
 
     def is_served(self, port, authority, certificate=()):
         context = ssl.create_default_context(cafile=authority.file)
@@ -90,6 +111,7 @@ class ServerProperties(unittest.TestCase):
         authority.openssl("pkcs12", "-export", "-in", certificate, "-inkey", key, "-certfile",
                           authority.file, "-passout", "pass:hidden", "-out", "store")
         (authority.directory / "store").rename(self.files / "broker.jks")
+        return certificate, key
 
     def test_key_stores_are_used_and_renewed_and_their_passwords_stay_hidden(self):
         old, new = Authority(self.files / "old"), Authority(self.files / "new")
@@ -113,6 +135,16 @@ class ServerProperties(unittest.TestCase):
         self.assertEqual(wrong.returncode, 78)
         self.assertIn("password is wrong", wrong.stderr)
         self.assertNotIn("hidden", wrong.stdout + wrong.stderr)
+
+    def test_the_issuer_of_a_key_in_a_truststore_is_not_trusted(self):
+        authority = Authority(self.files / "ca")
+        own = self.publish_key_store(authority)
+        self.write("SSL", "ssl.client.auth=required\n" + "".join(
+            f"ssl.{kind}.location={self.files}/broker.jks\nssl.{kind}.password=hidden\n"
+            for kind in ("keystore", "truststore")))
+        self.start()
+        self.assertTrue(self.is_served(self.first, authority, own))
+        self.assertFalse(self.is_served(self.first, authority, authority.issue("app")))
 
     def test_the_manual_has_every_row_of_the_mapping_table(self):
         source = (MANUAL.parents[2] / "node/properties/property_table.cc").read_text()

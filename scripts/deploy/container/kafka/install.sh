@@ -8,7 +8,7 @@ install -d -o "$1" -m 0775 /var/lib/kafka /var/lib/kafka/data /bitnami /bitnami/
     /bitnami/kafka/data /opt/kafka /opt/bitnami/kafka /tmp/kafka-logs /tmp/kraft-combined-logs \
     /etc/confluent/docker
 install -d /opt/kafka/bin /opt/bitnami/kafka/bin /etc/kafka/docker
-install -D -t /usr/libexec/walrus "$here/entrypoint" "$here/kafka-command"
+install -D -t /usr/libexec/walrus "$here/entrypoint" "$here/health" "$here/kafka-command"
 for name in kafka-topics kafka-broker-api-versions kafka-cluster kafka-metadata-quorum \
     kafka-storage kafka-server-start; do
     for path in "/usr/bin/$name" "/usr/bin/$name.sh" "/opt/kafka/bin/$name.sh" \
