@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "walrus/base/log.h"
 #include "walrus/broker/remote/restore.h"
 
 namespace walrus::broker {
@@ -33,7 +34,8 @@ Result<bool> is_owner_running(objectstore::ObjectStore& store, const Pause& paus
         if (!found) WALRUS_RETURN_IF_ERROR(store.put(key, kChallenge));
         is_running = found && *found == kChallengeResponse;
     }
-    WALRUS_RETURN_IF_ERROR(store.remove({key}));
+    if (const Status removed = store.remove({key}); !removed)
+        log(LogLevel::kWarn, "object store: " + removed.error().message);
     return is_running;
 }
 

@@ -7,13 +7,13 @@
 
 namespace walrus::broker {
 
-// A controller calls respond_to_challenge() at this interval.
+// Each broker calls respond_to_challenge() at this interval.
 inline constexpr std::uint64_t kChallengePollMs = 2'000;
 
 using Pause = std::function<void(std::uint64_t duration_ms)>;
 
-// Returns true if the cluster of the highest generation responds within 5 s.  A cluster without a
-// controller, without access to the bucket or of an earlier release does not respond.
+// Returns true if the cluster of the highest generation responds within 5 s.  A cluster without
+// access to the bucket or of an earlier release does not respond.
 Result<bool> is_owner_running(objectstore::ObjectStore& store, const Pause& pause);
 Status respond_to_challenge(objectstore::ObjectStore& store, const BucketClaim& claim);
 

@@ -86,6 +86,8 @@ TEST_F(BucketSafety, ACorruptObjectIsUploadedAgainBeforeItsSegmentsAreDeleted) {
 
 TEST_F(BucketSafety, ARestoreDoesNotFenceAClusterThatResponds) {
     ASSERT_NE(running.checkpoint(), 0U);
+    world.kill(world.controller());
+    world.kill(world.running().front());
     const RestoreRequest request{.owner = 7, .pause = [&](std::uint64_t ms) { world.run_for(ms); }};
     EXPECT_TRUE(
         restore_cluster(bucket.store, request).error().message.starts_with("a running cluster"));
@@ -127,6 +129,7 @@ TEST_F(BucketSafety, AMoveWritesToNeitherBucketUntilTheCopyIsComplete) {
     world.run_for(2'000);
     const std::vector<std::string> before = bucket.names("objects");
     running.fill("t", 35, 35);
+    world[3].remote_storage()->reinitialize([](const Status& status) { EXPECT_FALSE(status); });
     for (const cluster::NodeId broker : {2U, 1U}) restart_with(broker, copy, " at the copy");
     ASSERT_TRUE(reports("copy the old location again"));
     EXPECT_EQ(bucket.names("objects"), before);

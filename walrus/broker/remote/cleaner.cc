@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "walrus/broker/mutants.h"
+#include "walrus/broker/remote/lost_ranges.h"
 #include "walrus/broker/remote/object_rewrite.h"
 
 namespace walrus::broker {
@@ -203,6 +204,7 @@ void Cleaner::replace_missing() {
     std::string loss;
     for (const auto& [id, log] : core_.state().data().remote_logs) {
         const cluster::Topic& topic = *core_.topic(id);
+        const Offset irreplaceable_end = lost_ranges_end(core_.state().data(), topic);
         for (const auto& [base, extent] : log.extents) {
             if (!missing_.contains(extent.object)) continue;
             if (loss.empty()) example = extent.object;
@@ -211,7 +213,13 @@ void Cleaner::replace_missing() {
                     "no broker has the records of partition {} from offset {} on, "
                     "so put the objects back, or delete those records",
                     topic.name, base);
-            if (!topic.is_remote(Offset{extent.end.value - 1}) &&
+            if (loss.empty() && extent.base < irreplaceable_end)
+                loss = fmt::format(
+                    "the bucket may have the only copy of records of partition {} before offset "
+                    "{}, so put the objects back, or delete those records",
+                    topic.name, irreplaceable_end.value);
+            if (extent.base >= irreplaceable_end &&
+                !topic.is_remote(Offset{extent.end.value - 1}) &&
                 command.from.size() < kPartitionsPerCommand)
                 command.from.try_emplace(id, extent.base);
         }

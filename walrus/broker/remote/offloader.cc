@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "walrus/broker/remote/lost_ranges.h"
 #include "walrus/broker/remote/object_format.h"
 
 namespace walrus::broker {
@@ -143,6 +144,7 @@ void Offloader::finish(const Offload& offload) {
         *current != offload.failed)
         return;
     ++remote_.corrupt_reads;
+    if (current->base < lost_ranges_end(core_.state().data(), *core_.topic(id))) return;
     core_.member->propose(cluster::ForgetExtents{.from = {{id, current->base}}},
                           [](const auto&) {});
 }

@@ -56,7 +56,8 @@ Result<RemoteReader*> RemoteReader::of(Core& core) {
 }
 
 bool RemoteReader::has_copy(Core& core, cluster::TopicId topic, Offset offset) {
-    return core.options.remote != nullptr && offset < remote_read_end(core, topic, offset);
+    // Without an object store, the read must fail instead of skipping the records.
+    return offset < remote_read_end(core, topic, offset);
 }
 
 RemoteReader::RemoteReader(Core& core)

@@ -72,7 +72,10 @@ void RemoteStorage::tick() {
         core_.state().cluster_version() < cluster::kClusterVersion6)
         return;
     const std::optional<BucketClaim> claim = own_claim();
-    if (claim) location_.tick(*claim);
+    if (claim) {
+        poll_challenge(*claim);
+        location_.tick(*claim);
+    }
     const Status agreed = claim ? location_.may_write() : Status();
     remote_.report("check of the location", agreed, core_.loop.now_ms());
     if (const auto usable = agreed ? claim : std::nullopt;
@@ -82,7 +85,6 @@ void RemoteStorage::tick() {
     if (core_.member->controller() != core_.self() || is_read_only()) return;
     const bool may_retry = core_.loop.now_ms() >= retry_at_ms_;
     if (!claim) return may_retry ? claim_bucket() : void();
-    poll_challenge(*claim);
     if (!agreed) return publish_failure(agreed.error());
     if (cleaner_ == nullptr) cleaner_ = std::make_shared<Cleaner>(core_, jobs_, *claim);
     cleaner_->tick();
@@ -253,6 +255,10 @@ void RemoteStorage::request_checkpoint(std::function<void(Result<cluster::Index>
 void RemoteStorage::reinitialize(const StatusCallback& done) {
     const std::optional<BucketClaim> claim = own_claim();
     if (!claim) return done(without_claim("reinitialize"));
+    // All brokers have an incomplete copy.  Its extents stay, and the cleanup replaces the others.
+    if (!location_.is_accepted() &&
+        core_.state().note(kCheckpointProgressNote).text.starts_with("failed: cannot move to"))
+        return commit_note(location_.only_location(), done);
     auto& store = remote_.store();
     auto on_forgotten = [this, &store, claim = *claim, done, alive = std::weak_ptr(core_.alive)](
                             const Result<cluster::CommandResult>& result) {
@@ -263,11 +269,10 @@ void RemoteStorage::reinitialize(const StatusCallback& done) {
             checks_.run([&store, claim] { return claim_generation(store, claim); }, done);
         });
     };
-    // An incomplete copy of a lost bucket is better than an empty location.
-    auto check_unused = [&store, claim = *claim, is_copy = !location_.is_accepted()]() -> Status {
+    auto check_unused = [&store]() -> Status {
         const Result<std::uint32_t> last = last_generation(store);
         if (!last) return last.error();
-        if (*last == 0 || (is_copy && check_ownership(store, claim))) return {};
+        if (*last == 0) return {};
         return Error{Errc::kInvalidArgument,
                      fmt::format("cannot reinitialize {}: a cluster is using it, so it is not lost",
                                  store.url())};

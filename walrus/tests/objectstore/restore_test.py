@@ -20,6 +20,7 @@ from lib.walrusd_process import ANY_PORTS, run_walrusd
 
 ACCOUNTS = ("checking", "savings", "brokerage")
 OFFSET_FOR_LEADER_EPOCH = 23
+KAFKA_STORAGE_ERROR = 56
 FENCED_LEADER_EPOCH = 74
 ENOUGH_TO_OFFLOAD = 1000  # So many offsets of an account fill more than four segments.
 RESTORE = "--restore-from-object-store"
@@ -227,7 +228,18 @@ class Restore(BucketCase):
         self.checkpoint(survivor)
         self.cli(survivor, "--yes", "cluster", "object-store", "--release-earlier")
         self.checkpoint(survivor)
+        self.nodes[survivor].end()
+        key = min(self.bucket.keys("objects/"))
+        content = self.bucket.read(key)
+        self.bucket.delete(key)
+        self.nodes[survivor].start()
+        self.nodes[survivor].wait_for_log(key, "the only copy")
+        self.bucket.write(key, content)
         self.assert_holds(survivor, "t", range(250))
+        self.nodes[survivor].end()
+        self.nodes[survivor] = self.start(f"--node-id={survivor}", "--raft-port=0", *SMALL)
+        with self.leader_of(survivor, "t") as client:
+            until("a storage error", lambda: client.fetch("t", 0)[0] == KAFKA_STORAGE_ERROR)
         self.broker(7, RESTORE, "--object-store-read-only", first=7)
         self.assert_holds(7, "t", range(250))
 

@@ -146,6 +146,9 @@ void print_recovery_report(const Context& context, const recovery::Report& repor
     print_line(
         "Records, topics, committed offsets and ACL changes that reached no survivor are lost "
         "too.");
+    print_line(
+        "A checkpoint in the object store can have more. Check that with a read-only restore "
+        "before you release the earlier generation.");
     if (!report.losses.empty())
         print_line(
             "A committed transaction whose marker was in a lost range can disappear for "
