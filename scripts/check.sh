@@ -396,6 +396,7 @@ fi
 
 mkdir -p "$logs" "${passed_steps%/*}"
 find "${passed_steps%/*}" -mindepth 1 -mtime +30 \( -type f -o -empty \) -delete
+steps_left=${#steps[@]}
 if ! $setup || step setup scripts/setup.sh; then
     start_preparing
     for name in "${steps[@]}"; do
@@ -405,6 +406,12 @@ if ! $setup || step setup scripts/setup.sh; then
             ! grep -q '^No verdict: ' "$logs/$name.log"; then
             mkdir -p "$passed_steps" && touch "$passed_steps/$name"
         fi
+        steps_left=$((steps_left - 1))
     done
+fi
+# An error in an arithmetic expansion ends the loop, but not the script.
+if [[ $steps_left -gt 0 && $failed -eq 0 ]]; then
+    echo "check.sh: $steps_left steps have no result, because of an error in this script" >&2
+    failed=1
 fi
 print_results

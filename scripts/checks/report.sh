@@ -92,7 +92,7 @@ count_tests() {
         step_failed=$(junit_number failures "$junit")
         step_skipped=$(($(junit_number skipped "$junit") + $(junit_number disabled "$junit")))
         step_passed=$(($(junit_number tests "$junit") - step_failed - step_skipped))
-    elif ran=$(sed -n 's/^Ran \([0-9]*\) test.*/\1/p' "$2") && [[ -n $ran ]]; then
+    elif ran=$(awk '/^Ran [0-9]+ test/ { n += $2 } END { print n }' "$2") && [[ -n $ran ]]; then
         # "FAILED (failures=1, errors=2)"
         step_failed=$(awk -F'[=,)]' '/^FAILED/ { n = $2 + $4 } END { print n + 0 }' "$2")
         step_passed=$((ran - step_failed))
