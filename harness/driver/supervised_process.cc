@@ -35,7 +35,6 @@ struct Launch {
     char* const* arguments;
     int reports;
     pid_t harness;
-    pid_t harness_group;
 };
 
 template <class Report>
@@ -61,8 +60,6 @@ void write_report(int descriptor, const Report& report) {
         ::setsid();
     } else {
         ::close(kResultDescriptor);
-        // A benchmark kills its clients and servers at the same instant, through their group.
-        ::setpgid(0, launch.harness_group);
     }
     ::prctl(PR_SET_PDEATHSIG, SIGKILL);
     for (const int number : {SIGINT, SIGTERM, SIGPIPE}) ::signal(number, SIG_DFL);
@@ -129,7 +126,10 @@ ProcessExit await_program(pid_t program) {
 
 // All signals are blocked when this is called.
 [[noreturn]] void supervise(const Launch& launch) {
-    ::setpgid(0, 0);  // The supervisor must survive when the harness's group is killed.
+    // A benchmark kills its clients and servers at the same instant, through the harness's group.
+    // The supervisor must survive that.
+    const bool shares_group = launch.command.results < 0 && !launch.command.keep_descendants;
+    if (!shares_group) ::setpgid(0, 0);
     ::prctl(PR_SET_CHILD_SUBREAPER, 1);
     ::prctl(PR_SET_PDEATHSIG, SIGTERM);
     if (::getppid() != launch.harness) ::_exit(kSupervisorFailed);
@@ -145,6 +145,9 @@ ProcessExit await_program(pid_t program) {
     if (::pipe2(failure_pipe.data(), O_CLOEXEC) != 0) ::_exit(kSupervisorFailed);
     StartReport started{.pid = spawn_program(launch, failure_pipe[1])};
     if (started.pid < 0) ::_exit(kSupervisorFailed);
+    // With a parent in the same session, the program's exit could orphan that group.  The kernel
+    // would then send SIGHUP and SIGCONT to the group if one of its processes is stopped.
+    if (shares_group) ::setsid();
     ::close(failure_pipe[1]);
     ::close_range(STDIN_FILENO, kResultDescriptor, 0);
     if (!read_report(failure_pipe[0], started.error_number)) started.error_number = 0;
@@ -181,8 +184,7 @@ Result<std::unique_ptr<SupervisedProcess>> SupervisedProcess::start(const Proces
     const Launch launch{.command = command,
                         .arguments = arguments.data(),
                         .reports = reports->write_end.get(),
-                        .harness = ::getpid(),
-                        .harness_group = ::getpgrp()};
+                        .harness = ::getpid()};
     sigset_t all;
     sigset_t before;
     ::sigfillset(&all);

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 #include <signal.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 namespace walrus::harness {
 namespace {
@@ -33,6 +35,27 @@ TEST(SupervisedProcess, KillEndsTheProgram) {
     (*process)->kill();
     EXPECT_EQ((*process)->wait(0)->text(), "was killed by signal 9 (Killed)");
     EXPECT_NE(::kill((*process)->pid(), 0), 0);
+}
+
+// As in a container, the process group has no parent in its session.
+bool a_stopped_neighbour_stays_stopped() {
+    ::setsid();
+    const pid_t neighbour = ::fork();
+    if (neighbour < 0) return false;
+    if (neighbour == 0) ::_exit(::raise(SIGSTOP));
+    ::waitpid(neighbour, nullptr, WUNTRACED);
+    const auto process = SupervisedProcess::start({.arguments = {"tail", "-f", "/dev/null"}});
+    const bool is_in_group = process && ::getpgid((*process)->pid()) == ::getpgrp();
+    if (process) (*process)->kill();
+    ::kill(neighbour, SIGKILL);
+    int status = 0;
+    ::waitpid(neighbour, &status, 0);
+    return is_in_group && WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL;
+}
+
+TEST(SupervisedProcess, TheEndOfAProgramSignalsNoOtherProcessOfTheGroup) {
+    EXPECT_EXIT(::_exit(a_stopped_neighbour_stays_stopped() ? 0 : 1), ::testing::ExitedWithCode(0),
+                "");
 }
 
 TEST(SupervisedProcess, AFailureQuotesTheExitCodeAndTheOutput) {
