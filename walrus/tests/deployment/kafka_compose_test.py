@@ -98,6 +98,8 @@ class KafkaCompose(unittest.TestCase):
         self.assertEqual(created.returncode, 0, created.stderr)
         self.assertEqual(kafka.run(f"kafka-topics {connect} --list").stdout, "orders\n")
         self.assertIn("does not support '--alter'", kafka.run("kafka-topics --alter").stderr)
+        self.assertIn("3 brokers", kafka.run(f"cub kafka-ready {connect} 3 1").stderr)
+        self.assertEqual(kafka.run(f"kafka-cluster cluster-id {connect}").stdout, "")
         self.assertNotEqual(kafka.run("cub kafka-ready -b kafka:9999 1 1").returncode, 0)
 
 
