@@ -149,9 +149,15 @@ public:
         const cluster::Node* const node = member_.state().node(node_);
         is_known_ = node != nullptr && node->state != cluster::NodeState::kRemoved;
         is_down_ = is_known_ && node->state == cluster::NodeState::kDown;
-        return is_known_ && !is_lost_ && check_.go_on();
+        if (is_known_ && !is_lost_ && check_.go_on()) return true;
+        verdict_ = decide();
+        return false;
     }
-    Result<std::string> write() override {
+    Result<std::string> write() override { return std::move(verdict_); }
+
+private:
+    // Returns the document.  It reads the metadata, so it must run on the loop.
+    Result<std::string> decide() {
         if (!is_known_)
             return Error{Errc::kNotFound, "the cluster has no broker " + std::to_string(node_)};
         std::vector<std::string> reasons = check_.reasons();
@@ -182,7 +188,7 @@ public:
                               {"notes", check_.notes()}});
     }
 
-private:
+    Result<std::string> verdict_ = std::string();
     const member::ClusterMember& member_;
     const cluster::NodeId node_;
     const SharedFlag may_stop_;
