@@ -49,7 +49,7 @@ ROOMS = {
     "tests": "wal cluster/metadata",
     # Whole clusters in virtual time.
     "simulator": "env net wal raft raft/storage records cluster/metadata cluster/segments"
-    " cluster/store cluster/member broker testing objectstore",
+    " cluster/store cluster/member broker testing objectstore protocol node recovery",
 }
 MAY_INCLUDE = {
     **{

@@ -20,6 +20,16 @@ enum class Defect : std::uint8_t {
     kStaleIndex,        // An index is believed whatever file it was made for.
     kDirtyRead,         // Who asks for committed records gets all.
     kSkipCommitted,     // OffsetFetch returns the committed offset plus one.
+
+    // The remaining defects are for the simulator (simulator/broker/sim_broker_mutants_test.cc).
+    kCreationDropsPartitions,    // Creating a topic that exists deletes its further partitions.
+    kRefusedCreationOverwrites,  // A refused creation changes the retention of existing partitions.
+    kAlterLeftUnfinished,        // A config change stops after its first metadata command.
+    kVoterLeavesUnchecked,       // A decommission removes a voter without regard to the quorum.
+    kRemovalNeedsSpace,          // No disk space is reserved for removing replicas.
+    kRepairIgnoresSpace,         // Background copies continue until the disk is full.
+    kTimeSearchUnconfirmed,      // A search by time does not wait for acknowledged records.
+    kFetchExceedsMaxBytes,       // Each loop may add a batch beyond the max_bytes of a fetch.
 };
 
 #ifdef WALRUS_DEFECTS

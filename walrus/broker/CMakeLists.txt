@@ -1,7 +1,7 @@
 walrus_room(broker
   HEADERS broker.h broker_options.h call_codec.h cluster_broker.h cluster_notebook.h core.h
           counters.h latency_histogram.h notes.h outcomes.h proposer.h timed_env.h turns.h types.h
-          worker_pool.h
+          worker_pool.h cancel_scope.h
           groups/consumer_group.h groups/group_types.h groups/groups.h
           groups/kept_groups.h groups/offsets.h partition/abort_search.h partition/batch_cursor.h
           partition/expiry.h partition/local_reads.h partition/partition.h

@@ -77,7 +77,10 @@ Result<std::unique_ptr<ClusterBroker>> ClusterBroker::open(ClusterBrokerOptions 
 }
 
 ClusterBroker::ClusterBroker(ClusterBrokerOptions options, net::Loop& loop, ClusterConfigs configs)
-    : core_{.options = std::move(options), .loop = loop, .configs = std::move(configs)},
+    : core_{{.options = std::move(options),
+             .loop = loop,
+             .configs = std::move(configs),
+             .is_main_shard = true}},
       proposer_(core_),
       offsets_(core_, transactions_),
       trims_(core_),

@@ -136,7 +136,7 @@ private:
     // Updates the number of partitions that clients see of the topic.
     void publish_partitions(std::string_view name);
 
-    Core core_;
+    MainCore core_;
     Proposer proposer_;
     TransactionCoordinator transactions_{core_};
     ClusterOffsets offsets_;

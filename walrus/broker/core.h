@@ -47,18 +47,14 @@ inline Error no_topic(std::string_view topic) {
     return {Errc::kNotFound, "topic " + std::string(topic) + ": the topic does not exist"};
 }
 
+// The state of one shard, which only its own loop may use.
 struct Core {
     const ClusterBrokerOptions options;
     net::Loop& loop;
     const ClusterConfigs configs;
     member::PartitionHost* member = nullptr;  // Null: not started yet, or closed.
-    // These three are set only on the main loop.  The first is then the same object as `member`.
-    member::ClusterMember* cluster_member = nullptr;
-    std::vector<ShardClient*> shards = {};  // The first is the main shard.
-    TrimQueue* trims = nullptr;
+    const bool is_main_shard = false;
     ImplicitAdds* implicit_adds = nullptr;
-    GroupOperations* group_operations = nullptr;
-    RemoteStorage* remote_storage = nullptr;  // Only on the main loop, with an object store.
     // Appends that partitions hold back or pass on to their leaders, and PUTs.
     WaitingRoom::Total waiting_bytes = std::make_shared<std::atomic<std::uint64_t>>();
     WaitingRoom room{options.max_waiting_bytes, waiting_bytes, loop};
@@ -74,6 +70,7 @@ struct Core {
 
     // In another turn of the loop, unless the broker is gone by then.
     void later(std::function<void()> step, std::uint64_t after_ms = 0) const {
+        WALRUS_ASSERT(!loop.is_foreign());
         auto guarded = [there = std::weak_ptr(alive), step = std::move(step)] {
             if (!there.expired()) step();
         };
@@ -112,10 +109,6 @@ struct Core {
         if (partition == 0) return state().find_topic(name);
         return state().find_topic(cluster_topic_name(name, partition));
     }
-    // Only the main loop may call it, and only while there is a member.
-    ShardClient& shard_of(cluster::TopicId id) const {
-        return *shards[cluster_member->shard_of(id)];
-    }
     cluster::NodeId self() const { return member->self().node; }
     std::uint64_t max_batch_bytes(const cluster::Topic* found) const {
         const bool says_it = found != nullptr && found->config.max_message_bytes != 0;
@@ -147,6 +140,21 @@ struct Core {
             partition->last().replicas.size() > partition->last().ack_quorum)
             return {};
         return Error{Errc::kNoSpace, "the disk of the partition's leader is full"};
+    }
+};
+
+// The state of the main shard, together with the parts that exist only on the main loop.
+struct MainCore : Core {
+    member::ClusterMember* cluster_member = nullptr;  // It is the same object as `member`.
+    std::vector<ShardClient*> shards = {};            // The first is the main shard.
+    TrimQueue* trims = nullptr;
+    GroupOperations* group_operations = nullptr;
+    RemoteStorage* remote_storage = nullptr;  // It is null without an object store.
+
+    // Requires a member.
+    ShardClient& shard_of(cluster::TopicId id) const {
+        WALRUS_ASSERT(!loop.is_foreign());
+        return *shards[cluster_member->shard_of(id)];
     }
 };
 

@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "walrus/base/coverage_mark.h"
 #include "walrus/broker/call_codec.h"
 
 namespace walrus::broker {
@@ -42,6 +43,7 @@ AppendResult append_result(const cluster::AppendDone& done) {
                     .base_offset = done.offset.value_or(Offset{})};
         case cluster::AppendOutcome::kDuplicate:
             if (!done.offset) return {.outcome = AppendOutcome::kForgottenDuplicate};
+            reached<"a retried batch is recognized">();
             return {.outcome = AppendOutcome::kDuplicate, .base_offset = *done.offset};
         case cluster::AppendOutcome::kOutcomeUnknown:
             return failed(Errc::kTimeout,

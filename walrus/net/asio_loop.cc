@@ -127,6 +127,7 @@ AsioLoop::AsioLoop(Clock& clock) : impl_(std::make_unique<Impl>(clock)) {}
 AsioLoop::~AsioLoop() = default;
 
 void AsioLoop::run() {
+    const Scope scope(this);
     impl_->context.run();
 }
 

@@ -15,7 +15,7 @@ constexpr std::uint64_t kFarewellStepMs = 2;
 
 ConnectionGroup::ConnectionGroup(const ServerLoop& loop, ServerOptions options,
                                  std::shared_ptr<SharedServerState> shared)
-    : loop_(*loop.loop),
+    : loop_(dynamic_cast<AsioLoop&>(*loop.loop)),
       options_(std::move(options)),
       make_handler_(loop.make_handler),
       memory_(loop.memory ? loop.memory : std::make_shared<MemoryBudget>(loop_)),

@@ -12,7 +12,6 @@
 
 #include "walrus/net/connection_group.h"
 #include "walrus/net/listener.h"
-#include "walrus/net/loop_mesh.h"
 #include "walrus/net/tls/tls_hello.h"
 
 namespace walrus::net {
@@ -93,7 +92,7 @@ Server::~Server() {
         if (&group->loop() == &loop_)
             group->stop();
         else
-            run_and_wait(group->loop(), [&] { group->stop(); });
+            group->loop().run_and_wait([&] { group->stop(); });
     }
 }
 

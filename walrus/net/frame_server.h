@@ -26,7 +26,7 @@ struct ServerTls {
 
 // A further event loop that serves some of a server's connections.
 struct ServerLoop {
-    AsioLoop* loop = nullptr;  // It has a thread of its own, and outlives the server.
+    Loop* loop = nullptr;  // It has the type of the accepting loop, and outlives the server.
     std::shared_ptr<MemoryBudget> memory = {};
     HandlerFactory make_handler = {};  // It is called on that loop.
 };

@@ -26,6 +26,27 @@ public:
         post([owner = std::move(owner), work = std::move(work)] { work(); });
     }
 
+    // Like post(), but `work` also runs if the caller, which is another loop, then blocks.  Loops
+    // that share one thread must therefore run it before they return.
+    virtual void dispatch(std::function<void()> work) { post(std::move(work)); }
+    // Dispatches `work` and waits for it.  It blocks, so it is only for starting and stopping.
+    void run_and_wait(const std::function<void()>& work);
+    // Returns true if the calling thread is running the work of a different loop.  State that
+    // belongs to this loop asserts the opposite.
+    bool is_foreign() const { return running != nullptr && running != this; }
+
+    // Declares, for as long as it exists, that this thread runs the work of a loop.
+    class Scope {
+    public:
+        explicit Scope(const Loop* loop) : previous_(std::exchange(running, loop)) {}
+        ~Scope() { running = previous_; }
+        Scope(const Scope&) = delete;
+        Scope& operator=(const Scope&) = delete;
+
+    private:
+        const Loop* const previous_;
+    };
+
     // --- on the loop only ---
     // Runs `work` once, not before `delay_ms` have passed.
     virtual TimerId after_ms(std::uint64_t delay_ms, std::function<void()> work) = 0;
@@ -38,6 +59,9 @@ public:
     // Monotonic, in milliseconds since some moment; and the wall clock's, since 1970.
     virtual std::uint64_t now_ms() const = 0;
     virtual std::uint64_t wall_ms() const = 0;
+
+private:
+    static inline constinit thread_local const Loop* running = nullptr;
 };
 
 }  // namespace walrus::net

@@ -1,15 +1,6 @@
 #include "walrus/net/loop_mesh.h"
 
-#include <future>
-
 namespace walrus::net {
-
-void run_and_wait(Loop& loop, const std::function<void()>& work) {
-    const auto task = std::make_shared<std::packaged_task<void()>>(work);
-    std::future<void> done = task->get_future();
-    loop.post([task] { (*task)(); });
-    done.get();
-}
 
 LoopMesh::LoopMesh(std::vector<Loop*> loops) : loops_(std::move(loops)) {
     for (std::size_t from = 0; from < loops_.size(); ++from)

@@ -11,10 +11,6 @@
 
 namespace walrus::net {
 
-// Runs `work` on a loop that has a thread of its own, after the work that was posted before.  It
-// blocks, so it is only for starting and stopping.
-void run_and_wait(Loop& loop, const std::function<void()>& work);
-
 // The loops are numbered, and loop 0 is the main loop.  A message to the sender's own loop is a
 // direct call, so a broker with one loop runs the same code without any mailbox.
 class LoopMesh {

@@ -33,6 +33,7 @@ walrus_room(node
           properties/endpoints.cc properties/jaas.cc properties/membership.cc
           properties/property_map.cc properties/property_table.cc properties/security.cc
           properties/sources.cc properties/translation.cc config/authorizer_settings.cc
+          platform/system_platform.cc
   DEPS    walrus::base walrus::broker walrus::env walrus::net walrus::node_access walrus::node_kafka
           walrus::node_text walrus::protocol walrus::records walrus::wal
   PRIVATE_DEPS fmt::fmt nlohmann_json::nlohmann_json tomlplusplus::tomlplusplus

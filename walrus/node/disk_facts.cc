@@ -90,12 +90,4 @@ std::string why_volatile(const std::string& path) {
     return memory.empty() ? "" : "an overlay on " + memory;
 }
 
-std::string fullest_of(const std::vector<std::string>& paths) {
-    return *std::ranges::min_element(paths, {}, [](const std::string& path) {
-        const DiskSpace space = disk_space(path);
-        if (space.size_bytes == 0) return 1.0;
-        return static_cast<double>(space.free_bytes) / static_cast<double>(space.size_bytes);
-    });
-}
-
 }  // namespace walrus::node

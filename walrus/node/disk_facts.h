@@ -3,7 +3,6 @@
 
 #include <cstdint>
 #include <string>
-#include <vector>
 
 #include "walrus/env/disk_space.h"
 
@@ -12,8 +11,6 @@ namespace walrus::node {
 using env::DiskSpace;
 // Of the file system that holds `path`, or will.
 DiskSpace disk_space(const std::string& path);
-// Returns the path whose file system has the smallest free fraction.  `paths` must not be empty.
-std::string fullest_of(const std::vector<std::string>& paths);
 
 // Why a power cut takes what is synced to `path`, which need not be there yet: "tmpfs, which is in
 // memory".  "": nothing is known that says so.

@@ -39,6 +39,7 @@
 #include "walrus/node/disk_facts.h"
 #include "walrus/node/exhausted_resources.h"
 #include "walrus/node/log_output.h"
+#include "walrus/node/platform/system_platform.h"
 #include "walrus/node/properties/sources.h"
 #include "walrus/node/reloader.h"
 #include "walrus/node/remote/object_store_host.h"
@@ -400,7 +401,8 @@ private:
     const bool logs_to_terminal_ = config_.config.log_file.empty() && ::isatty(STDERR_FILENO) == 1;
     int exit_code_ = kClean;
     std::atomic<bool> is_ending_ = false;
-    net::AsioLoop loop_;
+    SystemPlatform platform_;
+    net::AsioLoop& loop_ = platform_.main_loop();
     std::unique_ptr<Server> server_;
     Reloader reloader_{config_, loop_, server_};
 };
@@ -420,8 +422,8 @@ int Running::run() {
                                          exit_code_ = fail(error);
                                          loop_.stop();
                                      }};
-    auto server = has_seeds ? start_from_seeds(config_, loop_, events, on_identity)
-                            : Server::start(config_, loop_, events);
+    auto server = has_seeds ? start_from_seeds(config_, platform_, events, on_identity)
+                            : Server::start(config_, platform_, events);
     if (!server) return fail(server.error());
     server_ = *std::move(server);
     if (server_ == nullptr) return kClean;
@@ -488,11 +490,11 @@ void Running::notify_reloading() {
 // --- the process ---
 
 int check_config(const ResolvedConfig& config, const Arguments& arguments) {
-    net::AsioLoop loop;
-    const Status status = Server::check(config, loop);
+    SystemPlatform platform;
+    const Status status = Server::check(config, platform);
     if (!status) return complain(kBadConfig, status.error().message);
     const Result<std::string> bucket_warning =
-        arguments.skips_object_store ? std::string() : check_object_store(config.config);
+        arguments.skips_object_store ? std::string() : check_object_store(config.config, platform);
     if (!bucket_warning) return complain(kBadConfig, bucket_warning.error().message);
     if (!bucket_warning->empty()) complain(0, "warning: " + *bucket_warning);
     for (const std::string& warning : check_key_sources(config.config.oauth))

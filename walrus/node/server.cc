@@ -11,13 +11,10 @@
 
 #include "walrus/base/assert.h"
 #include "walrus/base/log.h"
-#include "walrus/base/random.h"
 #include "walrus/broker/notes.h"
 #include "walrus/broker/partition/expiry.h"
 #include "walrus/broker/timed_env.h"
-#include "walrus/env/posix_env.h"
 #include "walrus/net/frame_server.h"
-#include "walrus/net/io_loops.h"
 #include "walrus/net/tls/tls_hello.h"
 #include "walrus/node/admin/admin_server.h"
 #include "walrus/node/admin/limit_usage.h"
@@ -54,8 +51,11 @@ static_assert(protocol::kMaxTextCommandBytes <
 
 class NodeServer final : public Server {
 public:
-    NodeServer(const ResolvedConfig& resolved, net::AsioLoop& loop, ServerEvents events)
-        : resolved_(resolved), config_(resolved_.config), loop_(loop), events_(std::move(events)) {}
+    NodeServer(const ResolvedConfig& resolved, Platform& platform, ServerEvents events)
+        : resolved_(resolved),
+          config_(resolved_.config),
+          platform_(platform),
+          events_(std::move(events)) {}
     ~NodeServer() override {
         loop_.cancel(ready_timer_);
         loop_.cancel(watch_timer_);
@@ -68,6 +68,8 @@ public:
     const OpenPorts& ports() const override { return ports_; }
     void show_config(const ResolvedConfig& config,
                      std::span<const std::string> reload_problems) override;
+    ClusterStorage& storage() override { return *storage_; }
+    kafka::KafkaService& kafka_service() override { return *kafka_; }
     Status renew_certificates() override { return storage_->renew_certificates(); }
     Status secure_clients(const Config& config) override;
     void shut_down(std::function<void(Status)> done) override;
@@ -98,17 +100,18 @@ private:
 
     const ResolvedConfig resolved_;
     const Config& config_;
-    net::AsioLoop& loop_;
+    Platform& platform_;
+    net::Loop& loop_ = platform_.main_loop();
     const ServerEvents events_;
     MemoryManager memory_{loop_,
                           config_.memory_budget,
                           config_.ring_size_bytes,
-                          read_memory_limits(),
+                          platform_.memory_limits(),
                           config_.read_cache_bytes,
                           !config_.object_store.empty()};
     Guard guard_{loop_};
-    SystemRandom random_;
-    oauth::TokenVerifier tokens_{env::posix_env(), system_clock()};
+    Random& random_ = platform_.random();
+    oauth::TokenVerifier tokens_{platform_.disk(), platform_.clock()};
     std::vector<kafka::Listener> listeners_;  // Their doors are the last.
     std::size_t first_listener_ = 0;          // Among the doors.
     bool is_advertising_ = false;
@@ -116,9 +119,9 @@ private:
     AdminSource admin_source_;
     broker::SyncTimes sync_times_;
     const std::unique_ptr<env::Env> disk_ =
-        broker::make_timed_env(env::posix_env(), system_clock(), sync_times_);
+        broker::make_timed_env(platform_.disk(), platform_.clock(), sync_times_);
     // Each stands on those above it.
-    std::optional<net::IoLoops> io_loops_;  // It is empty if only the config is checked.
+    FurtherLoops io_loops_;  // It is empty if only the config is checked.
     std::vector<net::ServerLoop> other_loops_;
     std::unique_ptr<ClusterStorage> storage_;
     std::optional<broker::Expiry> expiry_;
@@ -150,10 +153,11 @@ private:
 // Connections wait in the kernel's backlog until finish_startup().
 Status NodeServer::open() {
     admin_source_.started_ms = loop_.now_ms();
-    memory_.start();
-    const std::uint32_t loops = config_.loops != 0 ? config_.loops : default_loops(usable_cores());
-    io_loops_.emplace(loops - 1);
-    for (net::AsioLoop* const other : io_loops_->loops())
+    memory_.start(platform_);
+    const std::uint32_t loops =
+        config_.loops != 0 ? config_.loops : default_loops(platform_.cores());
+    io_loops_ = platform_.start_loops(loops - 1);
+    for (net::Loop* const other : io_loops_.loops)
         other_loops_.push_back(
             {other, std::make_shared<net::MemoryBudget>(*other, *memory_.budget())});
     log(LogLevel::kInfo, fmt::format("the number of event loops is {}", loops));
@@ -269,7 +273,7 @@ Result<OpenPort> NodeServer::open_door(net::ServerOptions options,
     const std::string host = options.host;
     if (only_checks_) options.port = 0;  // Whoever has it may keep it.
     listener_tls_.push_back(options.tls);
-    auto door = net::FrameServer::listen(loop_, std::move(options), std::move(make_handler));
+    auto door = platform_.listen_for_clients(std::move(options), std::move(make_handler));
     if (!door) return door.error();
     doors_.push_back(*std::move(door));
     doors_.back()->set_accepting(false);
@@ -364,9 +368,8 @@ const SecurityWarnings& NodeServer::update_warnings() {
 
 Status NodeServer::open_admin() {
     if (!config_.admin_port) return {};
-    auto admin =
-        AdminServer::listen(config_.admin_host, only_checks_ ? 0 : *config_.admin_port,
-                            config_.admin_max_connections, memory_.fixed().admin_buffer_bytes);
+    auto admin = platform_.listen_for_admin(config_, only_checks_ ? 0 : *config_.admin_port,
+                                            memory_.fixed().admin_buffer_bytes);
     if (!admin) return admin.error();
     admin_ = *std::move(admin);
     auto access = load_admin_access(config_, client_tls_);
@@ -377,11 +380,11 @@ Status NodeServer::open_admin() {
 }
 
 StorageParts NodeServer::storage_parts() {
-    StorageParts parts{.config = config_, .loop = loop_, .disk = *disk_, .random = random_};
+    StorageParts parts{.config = config_, .platform = platform_, .loop = loop_, .disk = *disk_};
     parts.memory = memory_.fixed();
     parts.object_store_memory = size_object_store_memory(memory_.size().bytes);
     parts.read_cache = memory_.read_cache();
-    if (io_loops_) parts.shard_loops = io_loops_->loops();
+    parts.shard_loops = io_loops_.loops;
     const auto other_loops = static_cast<std::uint32_t>(parts.shard_loops.size());
     parts.shards = config_.shards != 0 ? config_.shards
                                        : default_shards(other_loops + 1, memory_.size().bytes);
@@ -426,8 +429,10 @@ void NodeServer::serve() {
         memory_.budget(),   memory_.read_cache_addresses()};
     for (const net::ServerLoop& other : other_loops_)
         parts.other_loops.push_back({other.loop, other.memory});
-    kafka_ = std::make_unique<kafka::KafkaService>(
-        std::move(parts), kafka_options(config_, storage_parts().kafka_address));
+    kafka::KafkaOptions options = kafka_options(config_, storage_parts().kafka_address);
+    options.disk_space = [this](const std::string& path) { return platform_.disk_space(path); };
+    platform_.tuning().kafka(options);
+    kafka_ = std::make_unique<kafka::KafkaService>(std::move(parts), std::move(options));
     admit(admission_, config_.oauth);
     admin_source_.kafka = kafka_.get();
     admin_source_.tokens = &tokens_;
@@ -462,8 +467,9 @@ void NodeServer::finish_startup() {
         return;
     }
     if (!fence_)
-        fence_.emplace(ClientFence::Parts{loop_, storage_->cluster_member(), storage_->transport(),
-                                          doors_, config_.broker_session_timeout_ms});
+        fence_.emplace(ClientFence::Parts{platform_, storage_->cluster_member(),
+                                          storage_->transport(), doors_,
+                                          config_.broker_session_timeout_ms});
     for (const auto& door : doors_) door->set_accepting(true);
     if (admin_ != nullptr) admin_->finish_startup();
 }
@@ -473,9 +479,13 @@ const DiskWatch& NodeServer::look_at_disk() {
     const std::vector<std::uint32_t> offline =
         storage_->cluster_member().directory_status().offline;
     for (auto at = offline.rbegin(); at != offline.rend(); ++at) online.erase(online.begin() + *at);
-    const std::string directory = fullest_of(online);
+    const std::string directory = std::ranges::min(online, {}, [this](const std::string& path) {
+        const env::DiskSpace space = platform_.disk_space(path);
+        if (space.size_bytes == 0) return 1.0;
+        return static_cast<double>(space.free_bytes) / static_cast<double>(space.size_bytes);
+    });
     disk_watch_.set_directory(directory);
-    disk_watch_.look(storage_->space(), disk_space(directory));
+    disk_watch_.look(storage_->space(), platform_.disk_space(directory));
     return disk_watch_;
 }
 
@@ -560,13 +570,13 @@ std::string OpenPort::text() const {
     return is_v6 ? fmt::format("[{}]:{}", host, port) : fmt::format("{}:{}", host, port);
 }
 
-Status Server::check(const ResolvedConfig& config, net::AsioLoop& loop) {
-    return NodeServer(config, loop, {}).check();
+Status Server::check(const ResolvedConfig& config, Platform& platform) {
+    return NodeServer(config, platform, {}).check();
 }
 
-Result<std::unique_ptr<Server>> Server::start(const ResolvedConfig& config, net::AsioLoop& loop,
+Result<std::unique_ptr<Server>> Server::start(const ResolvedConfig& config, Platform& platform,
                                               ServerEvents events) {
-    auto server = std::make_unique<NodeServer>(config, loop, std::move(events));
+    auto server = std::make_unique<NodeServer>(config, platform, std::move(events));
     WALRUS_RETURN_IF_ERROR(server->open());
     return std::unique_ptr<Server>(std::move(server));
 }

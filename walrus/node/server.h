@@ -7,10 +7,15 @@
 #include <string>
 
 #include "walrus/base/result.h"
-#include "walrus/net/asio_loop.h"
 #include "walrus/node/config/config.h"
+#include "walrus/node/platform/platform.h"
 
 namespace walrus::node {
+
+class ClusterStorage;
+namespace kafka {
+class KafkaService;
+}  // namespace kafka
 
 // Host and port on which a door is open; port 0: it is shut.
 struct OpenPort {
@@ -42,15 +47,18 @@ public:
     // the data directory or a port is in use.  kIo, kNoSpace, kCorruption, kUnsupported: the data
     // directory.  kInvalidArgument: the configuration asks for what cannot be.  Also
     // kAlreadyExists: the node's id or directory is in use; kTimeout: nobody took it in.
-    static Result<std::unique_ptr<Server>> start(const ResolvedConfig& config, net::AsioLoop& loop,
+    static Result<std::unique_ptr<Server>> start(const ResolvedConfig& config, Platform& platform,
                                                  ServerEvents events);
     // What start() would refuse of the configuration alone.  Opens each door at any free port and
     // shuts it again; touches no data.
-    static Status check(const ResolvedConfig& config, net::AsioLoop& loop);
+    static Status check(const ResolvedConfig& config, Platform& platform);
     // Stops at once: what is not acknowledged is as unknown as after a kill.
     virtual ~Server() = default;
 
     virtual const OpenPorts& ports() const = 0;
+    // These two let tests and checkers look inside a running broker, on its main loop.
+    virtual ClusterStorage& storage() = 0;
+    virtual kafka::KafkaService& kafka_service() = 0;
     // Settings that are not the server's own, such as those of the log, are others now.
     // `reload_problems` say why changed security files are not in effect.
     virtual void show_config(const ResolvedConfig& config,

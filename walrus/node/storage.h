@@ -7,12 +7,11 @@
 #include <string>
 #include <vector>
 
-#include "walrus/base/random.h"
 #include "walrus/base/result.h"
 #include "walrus/env/env.h"
-#include "walrus/net/asio_loop.h"
 #include "walrus/node/config/config.h"
 #include "walrus/node/memory/memory_plan.h"
+#include "walrus/node/platform/platform.h"
 #include "walrus/wal/options.h"
 
 namespace walrus::node {
@@ -20,14 +19,14 @@ namespace walrus::node {
 // What a storage is made of; all of it outlives the storage.
 struct StorageParts {
     const Config& config;
-    net::AsioLoop& loop;
+    Platform& platform;
+    net::Loop& loop;
     env::Env& disk;
-    Random& random;
     FixedMemory memory = {};
     ObjectStoreMemory object_store_memory = {};
     wal::ReadCache* read_cache = nullptr;
-    std::uint32_t shards = 0;                      // As member::ShardOptions::count.
-    std::vector<net::AsioLoop*> shard_loops = {};  // The further loops that run shards.
+    std::uint32_t shards = 0;                  // As member::ShardOptions::count.
+    std::vector<net::Loop*> shard_loops = {};  // The further loops that run shards.
     // Where clients find this node, "host:port"; "": nowhere.
     std::string text_address = {};
     std::string kafka_address = {};

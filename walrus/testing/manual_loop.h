@@ -17,6 +17,7 @@ namespace walrus::testing {
 class ManualLoop final : public net::Loop {
 public:
     void post(std::function<void()> work) override;
+    void dispatch(std::function<void()> work) override { work(); }
     net::TimerId after_ms(std::uint64_t delay_ms, std::function<void()> work) override;
     void cancel(net::TimerId timer) override;
     std::uint64_t now_ms() const override { return now_ms_; }

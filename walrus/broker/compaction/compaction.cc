@@ -55,7 +55,7 @@ void Compaction::start() {
     const std::optional<Offset> shrink_from = sieve_.plan().shrink_from;
     if (!shrink_from) return create_output();
     read_batches(core_, {topic_, *shrink_from, 1, weak_from_this()},
-                 while_running([this](const Result<Batches>& batches) {
+                 scope_.guard([this](const Result<Batches>& batches) {
                      if (!batches) return end(batches.error());
                      if (batches->front().data.size() > sieve_.plan().surplus_bytes) return end({});
                      create_output();
@@ -83,7 +83,7 @@ void Compaction::create_output() {
 void Compaction::propose(cluster::CommandBody command, std::function<void(cluster::TopicId)> then) {
     core_.member->propose(
         std::move(command),
-        while_running([this, then = std::move(then)](const Result<cluster::CommandResult>& result) {
+        scope_.guard([this, then = std::move(then)](const Result<cluster::CommandResult>& result) {
             if (!result) return end(result.error());
             result->applied() ? then(result->topic)
                               : end(command_error("metadata update", result->outcome));
@@ -99,7 +99,7 @@ void Compaction::read_on() {
         at_ = sieve_.plan().shrink_from.value_or(sieve_.plan().start);
     }
     read_batches(core_, {topic_, at_, kSliceBytes, weak_from_this()},
-                 while_running([this](const Result<Batches>& batches) {
+                 scope_.guard([this](const Result<Batches>& batches) {
                      batches ? on_read(*batches) : end(batches.error());
                  }));
 }
@@ -109,7 +109,7 @@ void Compaction::on_read(Batches batches) {
     std::erase_if(batches, [&](const auto& batch) { return batch.offset >= sieve_.plan().end; });
     if (!AbortSearch::is_needed(batches)) return take(batches, {});
     aborts_->find(ledger_, batches,
-                  while_running([this, batches](const Result<AbortSearch::Aborted>& aborted) {
+                  scope_.guard([this, batches](const Result<AbortSearch::Aborted>& aborted) {
                       aborted ? take(batches, *aborted) : end(aborted.error());
                   }));
 }
@@ -132,7 +132,7 @@ void Compaction::take(const Batches& batches, const AbortSearch::Aborted& aborte
 
 // One at a time: none overtakes, and clients' appends never queue behind many.
 void Compaction::write_on() {
-    if (unwritten_.empty()) return core_.later(while_running([this] { read_on(); }));
+    if (unwritten_.empty()) return core_.later(scope_.guard([this] { read_on(); }));
     const cluster::Topic* const output = core_.topic(companion_);
     if (output != nullptr &&
         (core_.member->out_of_space(*output) || !core_.member->check_disk_budget(*output)))
@@ -140,7 +140,7 @@ void Compaction::write_on() {
                          "a disk is full, and the output exceeds compaction's share of the "
                          "reserve; delete topics or enlarge the disk"});
     core_.member->append(companion_, unwritten_.front(),
-                         while_running([this](const cluster::AppendDone& done) {
+                         scope_.guard([this](const cluster::AppendDone& done) {
                              if (done.outcome == cluster::AppendOutcome::kBusy)
                                  return wait_for(&Compaction::write_on);
                              if (const Status status = append_result(done).status; !status)
@@ -172,10 +172,11 @@ void Compaction::wait_for(void (Compaction::*step)()) {
             Error{Errc::kTimeout,
                   fmt::format("the replicas of the compaction output made no progress for {} ms",
                               core_.options.patience_ms)});
-    core_.later(while_running([this, step] { (this->*step)(); }), kCompactionWaitMs);
+    core_.later(scope_.guard([this, step] { (this->*step)(); }), kCompactionWaitMs);
 }
 
 void Compaction::end(const Status& status) {
+    scope_.cancel();
     std::exchange(done_, {})(status);
 }
 

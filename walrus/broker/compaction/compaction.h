@@ -8,6 +8,7 @@
 #include <deque>
 #include <memory>
 
+#include "walrus/broker/cancel_scope.h"
 #include "walrus/broker/compaction/key_sieve.h"
 #include "walrus/broker/partition/abort_search.h"
 
@@ -27,13 +28,6 @@ public:
     void start();
 
 private:
-    // The callback, while this is there and has not ended.
-    template <class Callback>
-    auto while_running(Callback callback) {
-        return [weak = weak_from_this(), callback = std::move(callback)](const auto&... told) {
-            if (const auto self = weak.lock(); self != nullptr && self->done_) callback(told...);
-        };
-    }
     void propose(cluster::CommandBody command, std::function<void(cluster::TopicId)> then);
     void create_output();
     void read_on();
@@ -59,6 +53,7 @@ private:
     Offset at_;
     std::deque<cluster::Batch> unwritten_;
     std::uint64_t waited_ms_ = 0;
+    CancelScope scope_{*this};
 };
 
 }  // namespace walrus::broker

@@ -30,10 +30,10 @@ CompactionRules compaction_rules(const ClusterConfigs& configs,
 // An output without a leader cannot be written, and is left to the controller.
 bool is_responsible_for(const Core& core, const cluster::Topic& output) {
     if (core.leader_of(output) == cluster::kNobody)
-        return core.cluster_member != nullptr && core.member->controller() == core.self();
+        return core.is_main_shard && core.member->controller() == core.self();
     if (!core.leads(output)) return false;
     const cluster::Topic* const source = cluster::compacted_partition(core.state(), output);
-    return source != nullptr ? core.member->owns(source->id) : core.cluster_member != nullptr;
+    return source != nullptr ? core.member->owns(source->id) : core.is_main_shard;
 }
 
 }  // namespace

@@ -28,7 +28,7 @@ std::string encode_group_operation(const GroupOperation& operation) {
     return wire::encode(kGroupOperationVersion, operation);
 }
 
-GroupOperations::GroupOperations(Core& core, Planner planner)
+GroupOperations::GroupOperations(MainCore& core, Planner planner)
     : core_(core),
       planner_(std::move(planner)),
       stored_(core, kGroupOperationNotes, kGroupOperationChunkNotes) {}

@@ -42,7 +42,7 @@ class GroupOperations {
 public:
     using Planner = std::function<GroupSteps(const std::string& group, const GroupOperation&)>;
 
-    GroupOperations(Core& core, Planner planner);
+    GroupOperations(MainCore& core, Planner planner);
 
     // Runs an operation.  `is_atomic` says that its steps change the metadata with at most one
     // command, so it need not be stored.  Below cluster version 7, no operation is stored, and an
@@ -77,7 +77,7 @@ private:
     // Continues, repeats or ends the operation after a step.
     void on_step(const std::shared_ptr<Running>& operation, const Status& status);
 
-    Core& core_;
+    MainCore& core_;
     const Planner planner_;
     KeptGroups stored_;
     std::map<std::string, std::shared_ptr<Running>, std::less<>> running_;

@@ -45,7 +45,7 @@ Status persist_status(const std::string& group, const Result<cluster::CommandRes
     return command_error(fmt::format("cannot persist consumer group '{}'", group), result->outcome);
 }
 
-bool stores_chunks(const Core& core) {
+bool stores_chunks(const MainCore& core) {
     return core.state().cluster_version() >= cluster::kClusterVersion3;
 }
 

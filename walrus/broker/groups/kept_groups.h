@@ -26,7 +26,7 @@ namespace walrus::broker {
 class KeptGroups {
 public:
     // The names of the groups' entries and of their chunks begin with these two constants.
-    KeptGroups(Core& core, std::string_view entries, std::string_view chunks)
+    KeptGroups(MainCore& core, std::string_view entries, std::string_view chunks)
         : core_(core), entries_(entries), chunks_(chunks) {}
 
     // Replaces the group's metadata.  An empty `image` deletes it.
@@ -82,7 +82,7 @@ private:
     // Reports the result of the current write, and starts the next.
     void finish(const std::string& group, const Status& status);
 
-    Core& core_;
+    MainCore& core_;
     const std::string_view entries_;
     const std::string_view chunks_;
     std::map<std::string, Writes, std::less<>> writes_;

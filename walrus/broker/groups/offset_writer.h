@@ -22,7 +22,7 @@ namespace walrus::broker {
 // coordinator has changed.  kTimeout: the outcome is unknown.
 class OffsetWriter {
 public:
-    explicit OffsetWriter(Core& core) : core_(core) {}
+    explicit OffsetWriter(MainCore& core) : core_(core) {}
 
     // Queues the changes.  They are durable when `done` reports success.  Changes without a guard
     // get their `observed_index` when they are proposed.
@@ -51,7 +51,7 @@ private:
     void on_result(const Completions& completions, const Result<cluster::CommandResult>& result);
     static void end_part(Completion& completion, Status status);
 
-    Core& core_;
+    MainCore& core_;
     std::deque<Part> queued_;
     bool is_in_flight_ = false;
 };

@@ -68,7 +68,7 @@ struct ClusterOffsets::Job {
     }
 };
 
-ClusterOffsets::ClusterOffsets(Core& core, TransactionCoordinator& transactions)
+ClusterOffsets::ClusterOffsets(MainCore& core, TransactionCoordinator& transactions)
     : core_(core),
       transactions_(transactions),
       kept_(core, kGroupNotes, kGroupChunkNotes),

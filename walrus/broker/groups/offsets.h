@@ -37,7 +37,7 @@ namespace walrus::broker {
 // kOutOfRange, kInvalidArgument, kResourceExhausted.
 class ClusterOffsets final : public OffsetStore {
 public:
-    ClusterOffsets(Core& core, TransactionCoordinator& transactions);
+    ClusterOffsets(MainCore& core, TransactionCoordinator& transactions);
     ~ClusterOffsets() override;
 
     void commit(std::string_view group, std::vector<OffsetCommit> offsets,
@@ -110,7 +110,7 @@ private:
     void delete_cursors(const std::string& group, const std::vector<cluster::TopicId>& topics,
                         StatusCallback done);
 
-    Core& core_;
+    MainCore& core_;
     TransactionCoordinator& transactions_;
     KeptGroups kept_;
     OffsetWriter writer_;

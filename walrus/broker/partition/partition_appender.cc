@@ -4,6 +4,7 @@
 #include <span>
 #include <utility>
 
+#include "walrus/base/coverage_mark.h"
 #include "walrus/base/crc32c.h"
 #include "walrus/base/defect.h"
 #include "walrus/broker/call_codec.h"
@@ -423,6 +424,7 @@ bool PartitionAppender::sends_away(cluster::ProducerId producer) {
 }
 
 void PartitionAppender::forward(cluster::NodeId leader, Append&& append) {
+    reached<"a former leader forwards an append">();
     std::string call = encode_call(AppendCall{partition_.place().topic, append.batch});
     append.sent_to = leader;
     core_.room.add(append.batch.data.size());
@@ -505,6 +507,7 @@ void PartitionAppender::on_forwarded(std::uint64_t ticket, const AppendResult& r
 // --- waiting appends ---
 
 void PartitionAppender::hold_back(Append&& append) {
+    reached<"an append is held back">();
     core_.room.add(append.batch.data.size());
     ++core_.counters.appends_waited;
     const std::uint64_t number = append.number;

@@ -42,7 +42,7 @@ SegmentInfo segment_info(const cluster::Segment& segment) {
 
 }  // namespace
 
-ClusterPartitionView::ClusterPartitionView(Core& core, PartitionPlace place)
+ClusterPartitionView::ClusterPartitionView(MainCore& core, PartitionPlace place)
     : core_(core), place_(std::move(place)), shard_(core.shard_of(place_.topic)) {
     changed();
     if (&shard_ == core_.shards.front())

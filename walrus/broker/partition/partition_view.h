@@ -16,7 +16,7 @@ class ClusterPartitionView final : public PartitionView,
                                    public std::enable_shared_from_this<ClusterPartitionView> {
 public:
     // Also creates the ClusterPartition in its shard.
-    ClusterPartitionView(Core& core, PartitionPlace place);
+    ClusterPartitionView(MainCore& core, PartitionPlace place);
 
     PartitionInfo info() const override;
     bool is_led_here() const override { return is_led_here_; }
@@ -45,7 +45,7 @@ private:
     // Returns null if the partition was deleted or the broker is closed.
     const cluster::Topic* topic() const { return core_.topic(place_.topic); }
 
-    Core& core_;
+    MainCore& core_;
     const PartitionPlace place_;
     ShardClient& shard_;
     // Exactly one of these two is set.  The main shard need not publish its offsets.

@@ -50,23 +50,4 @@ Result<Manifest> decode_manifest(std::string_view bytes) {
     return unseal_bytes<Manifest>(bytes, "the manifest");
 }
 
-bool belongs_in_checkpoint(std::string_view note) {
-    constexpr std::array<std::string_view, 12> kLeftOut = {"transaction",
-                                                           "producer/",
-                                                           "group",
-                                                           "listeners/",
-                                                           "cluster/version",
-                                                           "cluster/rack/",
-                                                           "cluster/transactions",
-                                                           kBucketClaimNote,
-                                                           "cluster/lowered-",
-                                                           "cluster/decommission/",
-                                                           "cluster/group-operation",
-                                                           "cluster/topic-defaults"};
-    // The states of share groups are written with their partitions.
-    if (note.starts_with("share-")) return note.starts_with(cluster::kShareGroupNotes);
-    return std::ranges::none_of(kLeftOut,
-                                [&](std::string_view prefix) { return note.starts_with(prefix); });
-}
-
 }  // namespace walrus::broker

@@ -60,8 +60,4 @@ std::string encode(const Manifest& manifest);
 // kCorruption, kUnsupported.
 Result<Manifest> decode_manifest(std::string_view bytes);
 
-// Returns false for metadata entries about brokers, transactions and the members of groups, which
-// mean nothing to a restored cluster.
-bool belongs_in_checkpoint(std::string_view note);
-
 }  // namespace walrus::broker

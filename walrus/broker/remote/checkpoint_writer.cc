@@ -11,6 +11,7 @@
 #include "walrus/broker/outcomes.h"
 #include "walrus/broker/remote/object_format.h"
 #include "walrus/broker/remote/tiering_plan.h"
+#include "walrus/cluster/metadata/entry_classes.h"
 #include "walrus/cluster/metadata/share_state.h"
 #include "walrus/cluster/metadata/topics/topic_lookup.h"
 
@@ -90,7 +91,7 @@ CheckpointWriter::CheckpointWriter(Parts parts, StatusCallback done)
 
 void CheckpointWriter::run(std::function<Status()> work, std::function<void()> then) {
     parts_.jobs.run(std::move(work),
-                    while_running([this, then = std::move(then)](const Status& status) {
+                    scope_.guard([this, then = std::move(then)](const Status& status) {
                         status ? then() : end(status);
                     }));
 }
@@ -102,7 +103,7 @@ void CheckpointWriter::set_notes(std::vector<cluster::Note> notes,
         result->applied() ? then(result->index)
                           : end(command_error("metadata update", result->outcome));
     };
-    core_.member->propose(cluster::SetNotes{std::move(notes)}, while_running(std::move(on_result)));
+    core_.member->propose(cluster::SetNotes{std::move(notes)}, scope_.guard(std::move(on_result)));
 }
 
 // The index of the first command makes the id unique.  Every extent of the checkpoint is released
@@ -128,7 +129,7 @@ void CheckpointWriter::cut() {
         remind_at_ms_ = announce_at_ms_ = core_.loop.now_ms() + kReminderMs;
         collect(0);
     };
-    cut_ = std::make_shared<ClusterCut>(core_, parts_.transactions, while_running(on_cut));
+    cut_ = std::make_shared<ClusterCut>(core_, parts_.transactions, scope_.guard(on_cut));
     cut_->start();
 }
 
@@ -219,7 +220,7 @@ void CheckpointWriter::end_round() {
         core_.member->propose(cluster::SetNotes{{{kCheckpointProgressNote, progress}}},
                               [](const auto&) {});
     }
-    core_.later(while_running([this] { collect(0); }), kUploadPollMs + pending_.size() / 100);
+    core_.later(scope_.guard([this] { collect(0); }), kUploadPollMs + pending_.size() / 100);
 }
 
 // --- the rest ---
@@ -228,7 +229,7 @@ void CheckpointWriter::add_notes(const std::string& next) {
     const auto& notes = core_.state().data().notes;
     auto at = notes.lower_bound(next);
     for (std::size_t i = 0; i < 10 * kCheckpointStepEntries && at != notes.end(); ++i, ++at)
-        if (belongs_in_checkpoint(at->first))
+        if (cluster::class_of_entry(at->first).has(cluster::EntryClass::kInCheckpoints))
             append_entry(manifest_.entries, CheckpointNote{at->first, at->second.text});
     if (at == notes.end()) return write_manifest();
     flush([this, next = at->first] { add_notes(next); });
@@ -236,7 +237,7 @@ void CheckpointWriter::add_notes(const std::string& next) {
 
 void CheckpointWriter::flush(std::function<void()> then) {
     if (manifest_.entries.size() < remote_.options().object_bytes / 8)
-        return core_.later(while_running(std::move(then)));
+        return core_.later(scope_.guard(std::move(then)));
     const auto bytes = std::make_shared<const std::string>(std::exchange(manifest_.entries, {}));
     const std::string key = part_key(manifest_.id, manifest_.parts.size());
     manifest_.parts.push_back({bytes->size(), crc32c(as_bytes(*bytes))});
@@ -259,6 +260,7 @@ void CheckpointWriter::write_manifest() {
 }
 
 void CheckpointWriter::end(const Status& status) {
+    scope_.cancel();
     std::exchange(done_, {})(status);
 }
 

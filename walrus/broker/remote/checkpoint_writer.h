@@ -9,6 +9,7 @@
 #include <memory>
 #include <optional>
 
+#include "walrus/broker/cancel_scope.h"
 #include "walrus/broker/remote/cluster_cut.h"
 #include "walrus/broker/remote/remote_context.h"
 
@@ -29,7 +30,7 @@ std::optional<LastCheckpoint> last_checkpoint(const cluster::ClusterState& state
 class CheckpointWriter : public std::enable_shared_from_this<CheckpointWriter> {
 public:
     struct Parts {
-        Core& core;
+        MainCore& core;
         TransactionCoordinator& transactions;
         member::Jobs& jobs;
         BucketClaim claim;
@@ -40,13 +41,6 @@ public:
     void start();
 
 private:
-    template <class Callback>
-    auto while_running(Callback callback) {
-        return [weak = weak_from_this(), callback = std::move(callback)](auto&&... arguments) {
-            if (const auto self = weak.lock(); self != nullptr && self->done_)
-                callback(std::forward<decltype(arguments)>(arguments)...);
-        };
-    }
     // Runs a blocking call of the store, and then `then`.
     void run(std::function<Status()> work, std::function<void()> then);
     void set_notes(std::vector<cluster::Note> notes, std::function<void(cluster::Index)> then);
@@ -69,7 +63,7 @@ private:
     void end(const Status& status);
 
     const Parts parts_;
-    Core& core_;
+    MainCore& core_;
     RemoteContext& remote_;
     StatusCallback done_;
     Manifest manifest_;
@@ -81,6 +75,7 @@ private:
     std::uint64_t remind_at_ms_ = 0;
     std::uint64_t announce_at_ms_ = 0;
     std::string announced_;
+    CancelScope scope_{*this};
 };
 
 }  // namespace walrus::broker

@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "walrus/base/coverage_mark.h"
 #include "walrus/broker/mutants.h"
 #include "walrus/broker/remote/lost_ranges.h"
 #include "walrus/broker/remote/object_rewrite.h"
@@ -64,7 +65,7 @@ void Cleaner::tick() {
     const std::size_t kept = options.checkpoint_interval_ms == 0 ? 0 : options.checkpoints_kept;
     jobs_.run([&store = remote_.store(), claim = claim_,
                kept] { return expire_checkpoints(store, claim, kept); },
-              while_alive([this](const Result<std::set<CheckpointId>>& remaining) {
+              scope_.guard([this](const Result<std::set<CheckpointId>>& remaining) {
                   remaining ? on_checkpoints_expired(*remaining) : end_pass(remaining.error());
               }));
 }
@@ -117,7 +118,7 @@ void Cleaner::scan(cluster::ObjectId next) {
     remove(std::move(keys), [this, next, due = std::move(due)] {
         if (due.objects.empty()) return scan(next);
         core_.member->propose(
-            due, while_alive([this, next](const Result<cluster::CommandResult>& result) {
+            due, scope_.guard([this, next](const Result<cluster::CommandResult>& result) {
                 result ? scan(next) : end_pass(result.error());
             }));
     });
@@ -129,12 +130,13 @@ void Cleaner::watch_reservation(cluster::ObjectId id) {
     const std::uint64_t seen_ms = earlier_reservations_.try_emplace(id, now_ms).first->second;
     reservations_[id] = seen_ms;
     if (now_ms < seen_ms + remote_.options().reservation_timeout_ms) return;
-    core_.later(while_alive([this, id] {
+    core_.later(scope_.guard([this, id] {
         core_.member->propose(cluster::CommitObject{.object = id}, [](const auto&) {});
     }));
 }
 
 void Cleaner::rewrite() {
+    reached<"a sparse object is considered for a rewrite">();
     if (sparse_.empty()) {
         if (passes_until_sweep_ == 0) return sweep("");
         --passes_until_sweep_;
@@ -143,10 +145,10 @@ void Cleaner::rewrite() {
     auto on_rewritten = [this](std::vector<cluster::ObjectId> rest, const Status& status) {
         sparse_ = std::move(rest);
         if (!status) pass_status_ = status;
-        core_.later(while_alive([this] { rewrite(); }));
+        core_.later(scope_.guard([this] { rewrite(); }));
     };
     rewrite_ = rewrite_objects(core_, jobs_, claim_, std::exchange(sparse_, {}),
-                               while_alive(std::move(on_rewritten)));
+                               scope_.guard(std::move(on_rewritten)));
 }
 
 // An id enters the metadata before its upload begins, and leaves it only for good.
@@ -172,13 +174,13 @@ void Cleaner::sweep(const std::string& after) {
             if (!next.empty()) return sweep(next);
             if (missing_.empty()) return sweep_probes();
             // With old metadata, an object that was rightly deleted would look lost.
-            core_.member->read_barrier(while_alive([this](const Status& caught_up) {
+            core_.member->read_barrier(scope_.guard([this](const Status& caught_up) {
                 caught_up ? replace_missing() : end_pass(caught_up);
             }));
         });
     };
     jobs_.run([&store = remote_.store(), after] { return store.list(kObjectsFolder, after); },
-              while_alive(std::move(on_page)));
+              scope_.guard(std::move(on_page)));
 }
 
 void Cleaner::find_missing(const objectstore::Listing& page) {
@@ -198,6 +200,7 @@ void Cleaner::find_missing(const objectstore::Listing& page) {
 }
 
 void Cleaner::replace_missing() {
+    reached<"a missing object is replaced">();
     constexpr std::size_t kPartitionsPerCommand = 10'000;
     cluster::ForgetExtents command;
     cluster::ObjectId example = 0;
@@ -234,7 +237,8 @@ void Cleaner::replace_missing() {
                                    "lifecycle rules"
                                  : loss)};
     if (command.from.empty()) return sweep_probes();
-    core_.member->propose(std::move(command), while_alive([this](const auto&) { sweep_probes(); }));
+    core_.member->propose(std::move(command),
+                          scope_.guard([this](const auto&) { sweep_probes(); }));
 }
 
 void Cleaner::sweep_probes() {
@@ -251,14 +255,14 @@ void Cleaner::sweep_probes() {
         });
     };
     jobs_.run([&store = remote_.store()] { return store.list("probes", ""); },
-              while_alive(std::move(on_page)));
+              scope_.guard(std::move(on_page)));
 }
 
 void Cleaner::remove(std::vector<std::string> keys, std::function<void()> then) {
-    if (keys.empty()) return core_.later(while_alive(std::move(then)));
+    if (keys.empty()) return core_.later(scope_.guard(std::move(then)));
     jobs_.run([&store = remote_.store(),
                keys = std::move(keys)] { return objectstore::remove_all(store, keys); },
-              while_alive([this, then = std::move(then)](const Status& status) {
+              scope_.guard([this, then = std::move(then)](const Status& status) {
                   status ? then() : end_pass(status);
               }));
 }

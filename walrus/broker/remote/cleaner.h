@@ -12,6 +12,7 @@
 #include <set>
 #include <vector>
 
+#include "walrus/broker/cancel_scope.h"
 #include "walrus/broker/core.h"
 #include "walrus/broker/remote/bucket.h"
 #include "walrus/broker/remote/remote_context.h"
@@ -33,13 +34,6 @@ public:
     bool has_swept() const { return has_swept_; }
 
 private:
-    template <class Callback>
-    auto while_alive(Callback callback) {
-        return [weak = weak_from_this(), callback = std::move(callback)](auto&&... arguments) {
-            if (const auto self = weak.lock())
-                callback(std::forward<decltype(arguments)>(arguments)...);
-        };
-    }
     void on_checkpoints_expired(const std::set<CheckpointId>& remaining);
     // Visits one slice of the object table, and deletes the objects in it that are due.
     void scan(cluster::ObjectId next);
@@ -77,6 +71,7 @@ private:
     std::vector<std::string> earlier_probes_;
     std::shared_ptr<const void> rewrite_;
     Status pass_status_;  // A failure that does not end the pass.
+    CancelScope scope_{*this};
 };
 
 }  // namespace walrus::broker

@@ -54,7 +54,7 @@ void ClusterCut::check_leaders(cluster::TopicId next, std::size_t cost) {
     }
     if (at != topics.end())
         return core_.later(
-            while_running([this, next = at->first, cost] { check_leaders(next, cost); }));
+            scope_.guard([this, next = at->first, cost] { check_leaders(next, cost); }));
     const std::uint64_t hold_ms = kCommitHoldMs + cost / 25;
     deadline_ms_ = core_.loop.now_ms() + hold_ms + kCutTimeoutMs;
     if (mutant_on(Mutant::kCheckpointIgnoresCommits)) return copy_offsets(0);
@@ -71,9 +71,9 @@ void ClusterCut::await_quiet(std::optional<std::uint64_t> hold_ms) {
             return end(Error{Errc::kTimeout,
                              "a committed transaction has not finished, or the transaction "
                              "coordinator is not ready"});
-        core_.later(while_running([this] { await_quiet(std::nullopt); }), is_quiet ? 0 : 2);
+        core_.later(scope_.guard([this] { await_quiet(std::nullopt); }), is_quiet ? 0 : 2);
     };
-    transactions_.hold_commits(hold_ms, while_running(on_stamp));
+    transactions_.hold_commits(hold_ms, scope_.guard(on_stamp));
 }
 
 void ClusterCut::copy_offsets(cluster::TopicId next) {
@@ -112,7 +112,7 @@ void ClusterCut::copy_offsets(cluster::TopicId next) {
         missing_.insert(missing_.end(), topic.id);
     }
     if (at == topics.end()) return ask_leaders();
-    core_.later(while_running([this, next = at->first] { copy_offsets(next); }));
+    core_.later(scope_.guard([this, next = at->first] { copy_offsets(next); }));
 }
 
 // A leader that knows the segment of this broker's metadata has all that was acknowledged so far.
@@ -141,7 +141,7 @@ void ClusterCut::ask_leaders() {
     for (const auto& [leader, call] : calls)
         core_.member->call(
             leader, encode_call(call), core_.options.call_timeout_ms,
-            while_running([this](const Result<std::string>& bytes) { on_cuts(bytes); }));
+            scope_.guard([this](const Result<std::string>& bytes) { on_cuts(bytes); }));
     on_cuts(encode_answer(CutAnswer()));
 }
 
@@ -152,7 +152,7 @@ void ClusterCut::on_cuts(const Result<std::string>& bytes) {
         for (PartitionCut& cut : answer->cuts)
             if (missing_.erase(cut.topic) > 0) entries_.at(cut.topic).cut = std::move(cut);
     if (--running_calls_ > 0) return;
-    core_.later(while_running([this] { ask_leaders(); }), missing_.empty() ? 0 : kCutRetryMs);
+    core_.later(scope_.guard([this] { ask_leaders(); }), missing_.empty() ? 0 : kCutRetryMs);
 }
 
 void ClusterCut::verify() {
@@ -163,10 +163,11 @@ void ClusterCut::verify() {
         if (error == ErrorCode::kNone && stamp_ == stamp) return end(std::move(entries_));
         end(Error{Errc::kBusy, "a transaction committed while the end offsets were collected"});
     };
-    transactions_.hold_commits(std::nullopt, while_running(on_stamp));
+    transactions_.hold_commits(std::nullopt, scope_.guard(on_stamp));
 }
 
 void ClusterCut::end(Result<CutEntries> result) {
+    scope_.cancel();
     const auto done = std::exchange(done_, {});
     if (std::exchange(is_holding_, false))
         transactions_.hold_commits(0, [](ErrorCode, std::uint64_t) {});

@@ -12,6 +12,7 @@
 #include <set>
 
 #include "walrus/broker/call_codec.h"
+#include "walrus/broker/cancel_scope.h"
 #include "walrus/broker/core.h"
 #include "walrus/broker/remote/checkpoint_format.h"
 #include "walrus/broker/transactions/transaction_coordinator.h"
@@ -30,20 +31,13 @@ using CutEntries = std::map<cluster::TopicId, CutEntry>;
 // Used on the controller's main loop.  It stops silently when it is destroyed.
 class ClusterCut : public std::enable_shared_from_this<ClusterCut> {
 public:
-    ClusterCut(Core& core, TransactionCoordinator& transactions,
+    ClusterCut(MainCore& core, TransactionCoordinator& transactions,
                std::function<void(Result<CutEntries>)> done)
         : core_(core), transactions_(transactions), done_(std::move(done)) {}
 
     void start();
 
 private:
-    template <class Callback>
-    auto while_running(Callback callback) {
-        return [weak = weak_from_this(), callback = std::move(callback)](const auto&... arguments) {
-            if (const auto self = weak.lock(); self != nullptr && self->done_)
-                callback(arguments...);
-        };
-    }
     // Fails if a partition has no leader, because waiting for one would delay commits in vain.
     void check_leaders(cluster::TopicId next, std::size_t cost);
     // Waits until two successive stamps are equal, so that no commit is in flight.
@@ -54,7 +48,7 @@ private:
     void verify();
     void end(Result<CutEntries> result);
 
-    Core& core_;
+    MainCore& core_;
     TransactionCoordinator& transactions_;
     std::function<void(Result<CutEntries>)> done_;
     std::uint64_t deadline_ms_ = 0;
@@ -63,6 +57,7 @@ private:
     CutEntries entries_;
     std::set<cluster::TopicId> missing_;
     std::size_t running_calls_ = 0;
+    CancelScope scope_{*this};
 };
 
 }  // namespace walrus::broker

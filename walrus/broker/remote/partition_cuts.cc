@@ -42,7 +42,7 @@ Cuts cut_own_partitions(const Core& core, const std::vector<cluster::SegmentKey>
 
 }  // namespace
 
-void cut_partitions(Core& core, const CutCall& call, std::function<void(Cuts)> done) {
+void cut_partitions(MainCore& core, const CutCall& call, std::function<void(Cuts)> done) {
     if (core.member == nullptr || call.partitions.empty()) return done({});
     std::map<std::uint32_t, std::vector<cluster::SegmentKey>> by_shard;
     for (const cluster::SegmentKey& asked : call.partitions)

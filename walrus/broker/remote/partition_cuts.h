@@ -11,7 +11,7 @@ namespace walrus::broker {
 
 // Asks the shards of this broker.  Leaves out the partitions that it cannot vouch for.  It is used
 // on the main loop.
-void cut_partitions(Core& core, const CutCall& call,
+void cut_partitions(MainCore& core, const CutCall& call,
                     std::function<void(std::vector<PartitionCut>)> done);
 
 }  // namespace walrus::broker

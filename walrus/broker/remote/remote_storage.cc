@@ -25,8 +25,8 @@ Error without_claim(std::string_view operation) {
 
 }  // namespace
 
-RemoteStorage::RemoteStorage(Core& core, TransactionCoordinator& transactions, FindPartition find,
-                             std::function<std::string()> cluster_id)
+RemoteStorage::RemoteStorage(MainCore& core, TransactionCoordinator& transactions,
+                             FindPartition find, std::function<std::string()> cluster_id)
     : core_(core),
       remote_(*core.options.remote),
       transactions_(transactions),

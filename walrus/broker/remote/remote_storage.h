@@ -18,7 +18,7 @@ namespace walrus::broker {
 // Used on the main loop.  The references must outlive it, and `core` must have an object store.
 class RemoteStorage {
 public:
-    RemoteStorage(Core& core, TransactionCoordinator& transactions, FindPartition find,
+    RemoteStorage(MainCore& core, TransactionCoordinator& transactions, FindPartition find,
                   std::function<std::string()> cluster_id);
 
     void start() { tick(); }
@@ -66,7 +66,7 @@ private:
     // Delays the next claim or checkpoint, for longer after each failure.
     void back_off(const Status& status);
 
-    Core& core_;
+    MainCore& core_;
     RemoteContext& remote_;
     TransactionCoordinator& transactions_;
     const std::function<std::string()> cluster_id_;

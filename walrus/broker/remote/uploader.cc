@@ -17,7 +17,7 @@ constexpr std::uint64_t kLongestUploadBackoffMs = 30'000;
 
 }  // namespace
 
-Uploader::Uploader(Core& core, FindPartition find)
+Uploader::Uploader(MainCore& core, FindPartition find)
     : core_(core),
       remote_(*core.options.remote),
       find_(std::move(find)),

@@ -21,7 +21,7 @@ namespace walrus::broker {
 // Used on the main loop.  `core` must outlive it.
 class Uploader {
 public:
-    Uploader(Core& core, FindPartition find);
+    Uploader(MainCore& core, FindPartition find);
 
     // Continues the work that is due.  Without a claim, only retention is applied.
     void tick(std::optional<BucketClaim> claim);
@@ -65,7 +65,7 @@ private:
     void finish(const std::vector<cluster::TopicId>& partitions, Result<cluster::ObjectId> object);
     void note_result(const Status& status);
 
-    Core& core_;
+    MainCore& core_;
     RemoteContext& remote_;
     const FindPartition find_;
     std::optional<BucketClaim> claim_;

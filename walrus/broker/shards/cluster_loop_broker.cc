@@ -12,7 +12,7 @@ namespace {
 
 class ClusterLoopBroker final : public LoopBroker {
 public:
-    ClusterLoopBroker(Core& main, PartitionDirectory& directory,
+    ClusterLoopBroker(MainCore& main, PartitionDirectory& directory,
                       const std::vector<net::Loop*>& loops, std::uint32_t index)
         : directory_(directory),
           shards_(main.shards),
@@ -105,7 +105,7 @@ private:
 
 }  // namespace
 
-std::unique_ptr<LoopBroker> make_loop_broker(Core& main, PartitionDirectory& directory,
+std::unique_ptr<LoopBroker> make_loop_broker(MainCore& main, PartitionDirectory& directory,
                                              const std::vector<net::Loop*>& loops,
                                              std::uint32_t index) {
     return std::make_unique<ClusterLoopBroker>(main, directory, loops, index);

@@ -9,7 +9,7 @@
 namespace walrus::broker {
 
 // `main` and `directory` must outlive the result.
-std::unique_ptr<LoopBroker> make_loop_broker(Core& main, PartitionDirectory& directory,
+std::unique_ptr<LoopBroker> make_loop_broker(MainCore& main, PartitionDirectory& directory,
                                              const std::vector<net::Loop*>& loops,
                                              std::uint32_t index);
 

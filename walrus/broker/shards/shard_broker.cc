@@ -84,7 +84,7 @@ void ShardBroker::readable(const cluster::SegmentKey& key) {
 
 void ShardBroker::publish_until_stable(cluster::TopicId id) {
     constexpr std::uint64_t kRecheckMs = 100;
-    if (core_.cluster_member != nullptr) return;  // The main shard publishes nothing.
+    if (core_.is_main_shard) return;  // The main shard publishes nothing.
     Entry& entry = partitions_.at(id);
     entry.partition->publish_offsets();
     if (entry.partition->readable_offsets().stable || !entry.partition->is_led_here() ||

@@ -3,7 +3,7 @@
 namespace walrus::broker {
 namespace {
 
-ClusterBrokerOptions shard_options(const Core& main) {
+ClusterBrokerOptions shard_options(const MainCore& main) {
     ClusterBrokerOptions options = main.options;
     for (std::uint64_t* const bytes :
          {&options.compaction_key_bytes, &options.remote_cache_bytes, &options.tail_cache_bytes})
@@ -14,7 +14,7 @@ ClusterBrokerOptions shard_options(const Core& main) {
 // A ShardBroker with a Core of its own.  `slot` points to it for as long as it exists.
 class SeparateShard final : private Core, public ShardBroker {
 public:
-    SeparateShard(const Core& main, const member::ShardLink& link, ShardBroker*& slot)
+    SeparateShard(const MainCore& main, const member::ShardLink& link, ShardBroker*& slot)
         : Core{.options = shard_options(main),
                .loop = link.loop,
                .configs = main.configs,
@@ -41,7 +41,7 @@ ShardClient::ShardClient(Core& core, TransactionCoordinator& coordinator)
       broker_(main_shard_.get()),
       counters_(&core.counters) {}
 
-ShardClient::ShardClient(const Core& core, member::ShardLink link)
+ShardClient::ShardClient(const MainCore& core, member::ShardLink link)
     : loop_(link.loop), link_(std::move(link)), callbacks_(std::in_place, link_->to_main) {
     link_->run_and_wait([&] {
         link_->set_watcher(std::make_unique<SeparateShard>(core, *link_, broker_));

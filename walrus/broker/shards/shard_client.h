@@ -16,7 +16,7 @@ public:
     // Creates the ShardBroker of the main shard.
     ShardClient(Core& core, TransactionCoordinator& coordinator);
     // Creates the ShardBroker of another shard on its loop, with the settings of `core`.
-    ShardClient(const Core& core, member::ShardLink link);
+    ShardClient(const MainCore& core, member::ShardLink link);
 
     // Calls `work(ShardBroker&, reply)` on the shard's loop.  The reply reaches `done` on this
     // loop.

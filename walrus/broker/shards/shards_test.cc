@@ -42,8 +42,7 @@ protected:
     }
 
     testing::ManualLoop other_loop_;
-    const member::ShardOptions on_other_loop_{
-        .count = 3, .loops = {&other_loop_}, .loops_have_threads = false};
+    const member::ShardOptions on_other_loop_{.count = 3, .loops = {&other_loop_}};
     World world_{testing::test_seed()};
 };
 

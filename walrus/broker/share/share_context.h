@@ -29,7 +29,7 @@ struct ShareCounters {
 
 // Used on the main loop.
 struct ShareContext {
-    Core& core;
+    MainCore& core;
     Broker& broker;
     // Returns null if there is no such partition.
     const FindPartition find_partition;

@@ -23,7 +23,7 @@ ErrorCode share_operation_error(const Status& status) {
 }
 
 // Returns true if the budget has space for `count` new states of the group.
-bool new_states_fit(const Core& core, const std::string& group, std::size_t count) {
+bool new_states_fit(const MainCore& core, const std::string& group, std::size_t count) {
     constexpr std::size_t kChargedBytesPerEntry = 192;
     const auto budget = cluster::note_budget(core.state(), cluster::NoteKind::kShareGroups);
     return budget.used_bytes + 2 * count * (group.size() + kChargedBytesPerEntry) <=
@@ -191,7 +191,7 @@ std::vector<std::string> ShareCoordinator::topics_of(const std::string& group) c
 void ShareCoordinator::describe_offsets(const std::string& group,
                                         std::function<void(std::vector<ShareOffset>)> done) {
     constexpr std::size_t kPartitionsPerCall = 5'000;
-    Core& core = context_.core;
+    MainCore& core = context_.core;
     const auto query = std::make_shared<ShareLagQuery>();
     query->done = std::move(done);
     std::map<cluster::NodeId, HighWatermarksCall> calls;
@@ -239,7 +239,7 @@ void ShareCoordinator::reset_offsets(const std::string& group,
     if (const ErrorCode error = check_empty(group);
         error != ErrorCode::kNone && error != ErrorCode::kGroupIdNotFound)
         return done(error);
-    const Core& core = context_.core;
+    const MainCore& core = context_.core;
     GroupOperation reset{GroupOperation::Kind::kResetShareOffsets};
     std::size_t new_states = 0;
     for (const ShareOffset& offset : offsets) {

@@ -16,7 +16,7 @@ constexpr std::uint64_t kLongestDrainMs = 6'000;
 
 }  // namespace
 
-ShareGroups::ShareGroups(Core& core, Broker& broker, FindPartition find_partition)
+ShareGroups::ShareGroups(MainCore& core, Broker& broker, FindPartition find_partition)
     : context_{core, broker, std::move(find_partition), &writer_},
       writer_(core),
       sessions_(context_),
@@ -82,7 +82,7 @@ void ShareGroups::sweep(const std::string& next) {
 
 void ShareGroups::visit(cluster::TopicId id, const std::string& group,
                         std::vector<cluster::Note>& garbage) {
-    const Core& core = context_.core;
+    const MainCore& core = context_.core;
     const std::string name = cluster::share_state_note(group, id);
     const cluster::KeptNote& note = core.state().note(name);
     const cluster::Topic* const topic = core.topic(id);
@@ -119,7 +119,7 @@ bool ShareGroups::drain(cluster::TopicId id, bool is_draining) {
 
 void ShareGroups::check_drains() {
     if (!context_.is_open()) return;
-    const Core& core = context_.core;
+    const MainCore& core = context_.core;
     const auto& notes = core.state().data().notes;
     std::map<cluster::TopicId, std::uint64_t> draining;
     std::vector<cluster::Note> changes;

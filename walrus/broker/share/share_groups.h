@@ -25,7 +25,7 @@ using ShareProgressByTopic = std::map<std::pair<std::string, std::string>, Share
 // Used on the main loop.  `core` and `broker` must outlive it.
 class ShareGroups {
 public:
-    ShareGroups(Core& core, Broker& broker, FindPartition find_partition);
+    ShareGroups(MainCore& core, Broker& broker, FindPartition find_partition);
     ~ShareGroups() { sessions_.close(); }
 
     // Returns true from cluster version 6 on.

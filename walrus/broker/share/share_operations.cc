@@ -31,7 +31,7 @@ std::vector<cluster::Note> entries_of_slice(const std::string& group, const Shar
 
 }  // namespace
 
-std::vector<cluster::TopicId> share_partitions_of(const Core& core, const std::string& group) {
+std::vector<cluster::TopicId> share_partitions_of(const MainCore& core, const std::string& group) {
     std::vector<cluster::TopicId> ids;
     const auto& notes = core.state().data().notes;
     const std::string prefix = cluster::share_state_prefix(group);
@@ -47,7 +47,7 @@ std::size_t share_partitions_per_command(const std::string& group) {
     return kShareCommandBytes / (2 * (group.size() + kBytesPerEntry));
 }
 
-GroupSteps plan_share_operation(Core& core, const std::string& group,
+GroupSteps plan_share_operation(MainCore& core, const std::string& group,
                                 const GroupOperation& operation) {
     const bool is_deletion = operation.kind == GroupOperation::Kind::kDeleteShareGroup;
     std::vector<ShareSlice> slices(1);
@@ -71,7 +71,7 @@ GroupSteps plan_share_operation(Core& core, const std::string& group,
     return steps;
 }
 
-void write_share_entries(Core& core, std::vector<cluster::Note> notes, StatusCallback done) {
+void write_share_entries(MainCore& core, std::vector<cluster::Note> notes, StatusCallback done) {
     core.cluster_member->propose_in_term(
         core.cluster_member->controller_term(), cluster::SetNotes{std::move(notes)},
         [alive = std::weak_ptr(core.alive),

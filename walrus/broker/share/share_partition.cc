@@ -41,13 +41,6 @@ bool SharePartition::has_drain_request() const {
            leading_number(text) == context_.core.topic(place().topic)->last().number;
 }
 
-template <class Callback>
-auto SharePartition::while_open(Callback callback) {
-    return [weak = weak_from_this(), callback = std::move(callback)](const auto&... results) {
-        if (const auto self = weak.lock(); self != nullptr && self->check()) callback(results...);
-    };
-}
-
 // --- the stored state ---
 
 // The index entry of partition 0 has the number of partitions with which the group began.
@@ -63,9 +56,9 @@ void SharePartition::start() {
     if (!check()) return;
     const std::string& stored = context_.core.state().note(state_note_).text;
     if (const auto state = cluster::decode_share_state(stored)) return claim(*state);
-    const auto on_start = while_open([this](const Result<Offset>& start) {
+    const auto on_start = scope_.guard([this](const Result<Offset>& start) {
         if (start) return claim({.start = *start});
-        context_.core.later(while_open([this] { this->start(); }), kShareRetryMs);
+        context_.core.later(scope_.guard([this] { this->start(); }), kShareRetryMs);
     });
     if (!stored.empty())
         context_.warn(
@@ -168,7 +161,7 @@ void SharePartition::changed() {
         context_.writer->add(weak_from_this());
     if (window_.dead_count() > 0 && durable_revision_ != 0 &&
         !std::exchange(is_writing_dead_records_, true))
-        context_.core.later(while_open([this] { write_dead_records(); }));
+        context_.core.later(scope_.guard([this] { write_dead_records(); }));
     wake_soon();
 }
 
@@ -216,12 +209,12 @@ void SharePartition::arm_lock_timer(std::uint64_t at_ms) {
     net::Loop& loop = context_.core.loop;
     loop.cancel(lock_timer_);
     lock_timer_ms_ = at_ms;
-    lock_timer_ = loop.after_ms(at_ms - std::min(at_ms, loop.now_ms()) + 1, while_open([this] {
-                                    lock_timer_ = 0;
-                                    const std::uint64_t before = window_.locked_records();
-                                    release(0);
-                                    context_.counters.expired_locks += before - locked_records();
-                                }));
+    lock_timer_ = loop.after_ms(at_ms - std::min(at_ms, loop.now_ms()) + 1, scope_.guard([this] {
+        lock_timer_ = 0;
+        const std::uint64_t before = window_.locked_records();
+        release(0);
+        context_.counters.expired_locks += before - locked_records();
+    }));
 }
 
 void SharePartition::write_dead_records() {
@@ -232,7 +225,7 @@ void SharePartition::write_dead_records() {
     }
     // Records that die during the write are left for the next one.
     const std::function<void(const Result<Offset>&)> on_written =
-        while_open([this, records](const Result<Offset>& end) {
+        scope_.guard([this, records](const Result<Offset>& end) {
             if (!end) {
                 ++context_.counters.dead_letter_failures;
                 context_.warn(fmt::format(
@@ -240,7 +233,7 @@ void SharePartition::write_dead_records() {
                     "broker tries again, and the group stalls once its limit of record locks is "
                     "reached",
                     group_, config_.dead_letter_topic, end.error().message));
-                return context_.core.later(while_open([this] { write_dead_records(); }),
+                return context_.core.later(scope_.guard([this] { write_dead_records(); }),
                                            kShareFailurePauseMs);
             }
             const std::uint64_t before = window_.dead_count();
@@ -339,7 +332,7 @@ void SharePartition::pause(std::uint64_t delay_ms, Offset until_end) {
     reads_.paused_until_end = until_end;
     if (now_ms < reads_.paused_until_ms) return;
     reads_.paused_until_ms = now_ms + delay_ms;
-    context_.core.later(while_open([this] { wake_soon(); }), delay_ms + 1);
+    context_.core.later(scope_.guard([this] { wake_soon(); }), delay_ms + 1);
 }
 
 void SharePartition::acquire(const BatchRun& run, ShareDemand& demand, AcquiredBatches& out) {
@@ -381,14 +374,14 @@ void SharePartition::wait(std::weak_ptr<Waiter> waiter) {
 
 void SharePartition::wake_soon() {
     if (reads_.waiters.empty() || std::exchange(reads_.is_wake_posted, true)) return;
-    context_.core.later(while_open([this] { wake(); }));
+    context_.core.later(scope_.guard([this] { wake(); }));
 }
 
 // The watch comes first, so that no record can arrive unnoticed after the look at the backlog.
 void SharePartition::wake() {
     reads_.is_wake_posted = false;
     if (reads_.watch == nullptr && !reads_.waiters.empty()) {
-        reads_.watch = std::make_shared<std::function<void()>>(while_open([this] {
+        reads_.watch = std::make_shared<std::function<void()>>(scope_.guard([this] {
             reads_.watch = nullptr;
             wake_soon();
         }));

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "walrus/broker/cancel_scope.h"
 #include "walrus/broker/partition/partition_view.h"
 #include "walrus/broker/share/batch_run.h"
 #include "walrus/broker/share/delivery_window.h"
@@ -77,9 +78,6 @@ private:
     };
     using Preparations = std::shared_ptr<std::vector<Preparation>>;
 
-    // Wraps a callback so that it runs only while the partition is open.
-    template <class Callback>
-    auto while_open(Callback callback);
     bool has_drain_request() const;
     // Returns true if the partition was added after the group had begun to read its topic.
     bool is_added_partition() const;
@@ -134,6 +132,7 @@ private:
         std::shared_ptr<std::function<void()>> watch;  // It is set while it awaits a change.
         bool is_wake_posted = false;
     } reads_;
+    CancelScope scope_{*this, [this] { return check(); }};
 };
 
 }  // namespace walrus::broker

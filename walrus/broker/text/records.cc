@@ -55,7 +55,7 @@ struct ClusterRecords::Getting {
     RecordCallback done = {};
 };
 
-ClusterRecords::ClusterRecords(Core& core, OffsetStore& offsets, FindPartition find)
+ClusterRecords::ClusterRecords(MainCore& core, OffsetStore& offsets, FindPartition find)
     : core_(core), find_partition_(std::move(find)), cursors_(offsets, core.loop) {}
 
 const cluster::Topic* ClusterRecords::find(std::string_view name) const {

@@ -23,7 +23,7 @@ namespace walrus::broker {
 // On the loop.  `core`, `offsets` and the partitions outlive it.
 class ClusterRecords final : public RecordService {
 public:
-    ClusterRecords(Core& core, OffsetStore& offsets, FindPartition find);
+    ClusterRecords(MainCore& core, OffsetStore& offsets, FindPartition find);
 
     void put(std::string_view topic, Bytes value, StatusCallback done) override;
     void get(std::string_view topic, RecordCallback done) override;
@@ -58,7 +58,7 @@ private:
     void answer(const CutCall& call, const std::function<void(std::string)>& done);
     void answer(const UploadCall& call, const std::function<void(std::string)>& done);
 
-    Core& core_;
+    MainCore& core_;
     const FindPartition find_partition_;
     SharedCursors cursors_;
     std::map<cluster::TopicId, std::unique_ptr<PutQueue>> queues_;

@@ -21,7 +21,7 @@ std::size_t visible_partitions(const cluster::ClusterData& data, const cluster::
 class TopicAdmin {
 public:
     // `topic_count` returns the number of topics that this broker knows.
-    TopicAdmin(Core& core, std::function<std::size_t()> topic_count)
+    TopicAdmin(MainCore& core, std::function<std::size_t()> topic_count)
         : core_(core), topic_count_(std::move(topic_count)) {}
 
     void start();
@@ -77,7 +77,7 @@ private:
     void accept(Request& request);
     void refuse(Request& request, Error error);
 
-    Core& core_;
+    MainCore& core_;
     const std::function<std::size_t()> topic_count_;
     TopicFinisher finisher_{core_};
     TopicUpdater updater_{core_};

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "walrus/base/coverage_mark.h"
 #include "walrus/broker/topics/legacy_topics.h"
 #include "walrus/cluster/metadata/topics/partition_config.h"
 #include "walrus/cluster/segments/health/cluster_health.h"
@@ -145,6 +146,7 @@ std::vector<cluster::CommandBody> TopicFinisher::next_slice(const cluster::Topic
 }
 
 void TopicFinisher::propose_slice(const cluster::Topic& first, Work& work) {
+    reached<"the controller continues a topic operation">();
     std::vector<cluster::CommandBody> commands = next_slice(first, work);
     if (commands.empty()) return;
     work.in_flight = commands.size();

@@ -14,7 +14,7 @@ namespace walrus::broker {
 // other broker helps after a while.  It is used on the main loop, and `core` must outlive it.
 class TopicFinisher {
 public:
-    explicit TopicFinisher(Core& core) : core_(core) {}
+    explicit TopicFinisher(MainCore& core) : core_(core) {}
 
     // What a request waits for.
     enum class Goal : std::uint8_t { kConfigured, kGrown, kDeleted };
@@ -63,7 +63,7 @@ private:
     std::optional<cluster::NextSegment> place_one(const cluster::TopicConfig& config,
                                                   std::uint64_t spread);
 
-    Core& core_;
+    MainCore& core_;
     std::map<cluster::TopicId, Work> work_;
     std::size_t slices_in_flight_ = 0;
     bool is_scheduled_ = false;

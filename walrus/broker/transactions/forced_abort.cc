@@ -16,6 +16,8 @@ namespace {
 
 using AbortDone = std::function<void(ErrorCode)>;
 
+void abort_in_shard(Core& core, const ForcedAbort& abort, const AbortDone& done);
+
 struct StoredTransaction {
     Transaction transaction;
     std::string name;  // The transactional id.
@@ -53,7 +55,7 @@ void decide_abort(Core& core, const ForcedAbort& abort, StoredTransaction stored
                 fmt::format("aborting the transaction of transactional id '{}' (producer id {}) at "
                             "the request of an admin client",
                             name, abort.producer));
-        force_abort(core, abort, done);
+        abort_in_shard(core, abort, done);
     };
     core.member->propose(std::move(command), std::move(on_result));
 }
@@ -62,11 +64,6 @@ void decide_abort(Core& core, const ForcedAbort& abort, StoredTransaction stored
 void abort_if_open(Core& core, const ForcedAbort& abort, const AbortDone& done) {
     const cluster::Topic* const topic = core.find(abort.place.topic, abort.place.partition);
     if (topic == nullptr) return done(ErrorCode::kUnknownTopicOrPartition);
-    if (core.cluster_member != nullptr && !core.member->owns(topic->id))
-        return core.shard_of(topic->id).request(
-            done, [abort](ShardBroker& broker, const AbortDone& reply) {
-                force_abort(broker.core(), abort, reply);
-            });
     const cluster::ProducerTable* const table = core.member->producers(topic->id);
     if (table == nullptr || !core.leads(*topic)) return done(ErrorCode::kNotLeaderOrFollower);
     const auto producer = static_cast<cluster::ProducerId>(abort.producer);
@@ -92,14 +89,28 @@ void abort_if_open(Core& core, const ForcedAbort& abort, const AbortDone& done) 
                       core.options.call_timeout_ms, on_marker);
 }
 
+void abort_in_shard(Core& core, const ForcedAbort& abort, const AbortDone& done) {
+    if (core.member == nullptr) return done(ErrorCode::kNotLeaderOrFollower);
+    core.member->read_barrier([&core, abort, done](const Status& status) {
+        if (!status || core.member == nullptr) return done(ErrorCode::kNotLeaderOrFollower);
+        abort_if_open(core, abort, done);
+    });
+}
+
 }  // namespace
 
-void force_abort(Core& core, ForcedAbort abort, std::function<void(ErrorCode)> done) {
+void force_abort(MainCore& core, ForcedAbort abort, std::function<void(ErrorCode)> done) {
     if (core.member == nullptr) return done(ErrorCode::kNotLeaderOrFollower);
     core.member->read_barrier(
         [&core, abort = std::move(abort), done = std::move(done)](const Status& status) {
             if (!status || core.member == nullptr) return done(ErrorCode::kNotLeaderOrFollower);
-            abort_if_open(core, abort, done);
+            const cluster::Topic* const topic = core.find(abort.place.topic, abort.place.partition);
+            if (topic == nullptr || core.member->owns(topic->id))
+                return abort_if_open(core, abort, done);
+            core.shard_of(topic->id).request(done,
+                                             [abort](ShardBroker& broker, const AbortDone& reply) {
+                                                 abort_in_shard(broker.core(), abort, reply);
+                                             });
         });
 }
 

@@ -25,6 +25,6 @@ struct ForcedAbort {
 // kInvalidProducerEpoch: the producer has a newer epoch.  kInvalidTxnState: the transaction is
 // being committed.  kUnsupportedVersion: the coordinator may run a release that would overwrite the
 // abort.  kUnknownTopicOrPartition, kNotLeaderOrFollower: the client must find the leader again.
-void force_abort(Core& core, ForcedAbort abort, std::function<void(ErrorCode)> done);
+void force_abort(MainCore& core, ForcedAbort abort, std::function<void(ErrorCode)> done);
 
 }  // namespace walrus::broker

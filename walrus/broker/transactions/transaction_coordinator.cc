@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "walrus/base/coverage_mark.h"
 #include "walrus/base/log.h"
 #include "walrus/broker/call_codec.h"
 #include "walrus/broker/core.h"
@@ -43,7 +44,7 @@ void log_full_budget(const cluster::ClusterState& state, const std::string& name
 
 }  // namespace
 
-TransactionCoordinator::TransactionCoordinator(Core& core)
+TransactionCoordinator::TransactionCoordinator(MainCore& core)
     : core_(core),
       ids_(core.options.transactional_id_expiration_ms, core.options.max_transactional_ids,
            core.options.transactional_id_bytes) {}
@@ -60,7 +61,7 @@ void TransactionCoordinator::hold_commits(std::optional<std::uint64_t> hold_ms, 
         if (held_until_ms_ <= now_ms) held_until_ms_ = now_ms + *hold_ms;
     }
     core_.member->read_barrier(
-        [this, alive = std::weak_ptr(alive_), done = std::move(done)](const Status& status) {
+        [this, alive = scope_.token(), done = std::move(done)](const Status& status) {
             if (!status || alive.expired() || !is_coordinator() || stage_ == Stage::kLoading)
                 return done(ErrorCode::kNotCoordinator, 0);
             if (committing_ > 0) return done(ErrorCode::kConcurrentTransactions, 0);
@@ -120,7 +121,7 @@ bool TransactionCoordinator::is_coordinator() const {
 }
 
 void TransactionCoordinator::reset() {
-    alive_ = std::make_shared<int>();
+    scope_.restart();
     stage_ = Stage::kLoading;
     pending_ = {};
     held_.clear();
@@ -131,7 +132,7 @@ void TransactionCoordinator::reset() {
     is_removing_ = false;
     space_waiters_.clear();
     const auto load = [this] {
-        core_.member->read_barrier(in_epoch([this](const Status& status) {
+        core_.member->read_barrier(scope_.guard([this](const Status& status) {
             if (!status) return reset();
             // A cluster that has never had a transaction stores nothing for transactions.
             if (core_.state().note(kTransactionReignNote).version == 0 && active_.empty())
@@ -139,7 +140,7 @@ void TransactionCoordinator::reset() {
             claim_epoch();
         }));
     };
-    if (is_coordinator()) core_.loop.after_ms(1, in_epoch(load));
+    if (is_coordinator()) core_.loop.after_ms(1, scope_.guard(load));
     const std::vector<StatusCallback> waiters = std::exchange(load_waiters_, {});
     for (const auto& [name, active] : std::exchange(active_, {}))
         for (const Request& request : active.requests)
@@ -153,7 +154,7 @@ void TransactionCoordinator::claim_epoch() {
                              core_.state().note(kTransactionReignNote).version};
     const auto on_claimed = [this](const Applied& result) {
         if (!result || !result->applied()) {
-            core_.loop.after_ms(kCoordinatorRetryMs, in_epoch([this] { reset(); }));
+            core_.loop.after_ms(kCoordinatorRetryMs, scope_.guard([this] { reset(); }));
             return;
         }
         epoch_ = result->index;
@@ -166,7 +167,7 @@ void TransactionCoordinator::claim_epoch() {
         }
         OpenTransactionIndex::is_complete(core_.state()) ? load_open_transactions("") : load_ids();
     };
-    core_.member->propose(cluster::SetNotes{{note}}, in_epoch(on_claimed));
+    core_.member->propose(cluster::SetNotes{{note}}, scope_.guard(on_claimed));
 }
 
 // No transaction begins or finishes between the slices, because only the coordinator does that.
@@ -176,10 +177,10 @@ void TransactionCoordinator::load_open_transactions(const std::string& after) {
     for (const std::string& name : names) load_transaction(name);
     if (names.size() == kSliceTransactions) {
         core_.loop.after_ms(
-            1, in_epoch([this, last = names.back()] { load_open_transactions(last); }));
+            1, scope_.guard([this, last = names.back()] { load_open_transactions(last); }));
         return;
     }
-    core_.loop.after_ms(1, in_epoch([this] { load_ids(); }));
+    core_.loop.after_ms(1, scope_.guard([this] { load_ids(); }));
     finish_loading(Stage::kRunning);
 }
 
@@ -188,12 +189,13 @@ void TransactionCoordinator::load_ids() {
         if (stage_ == Stage::kLoading) load_transaction(name);
     });
     if (!ids_.is_loaded())
-        core_.loop.after_ms(1, in_epoch([this] { load_ids(); }));
+        core_.loop.after_ms(1, scope_.guard([this] { load_ids(); }));
     else if (stage_ == Stage::kLoading)
         finish_loading(Stage::kRunning);
 }
 
 void TransactionCoordinator::load_transaction(const std::string& name) {
+    reached<"a new coordinator loads a transaction">();
     const Transaction& stored = activate(name).stored;
     open_index_.update(core_.state(), name, stored.is_unfinished());
     if (stored.is_decided()) checks_.schedule(name, 0);
@@ -201,7 +203,7 @@ void TransactionCoordinator::load_transaction(const std::string& name) {
 
 void TransactionCoordinator::finish_loading(Stage stage) {
     stage_ = stage;
-    const auto first_tick = in_epoch([this] { tick(); });
+    const auto first_tick = scope_.guard([this] { tick(); });
     // Offset commits resume first, because they arrived before any transaction could finish.
     for (const StatusCallback& waiter : std::exchange(load_waiters_, {})) waiter({});
     if (stage == Stage::kRunning) first_tick();
@@ -291,7 +293,7 @@ void TransactionCoordinator::allocate_producer(const std::string& name) {
         const auto on_allocated = [this, name](const Applied& result) {
             result && result->applied() ? run(name, result->producer) : reset();
         };
-        return core_.member->propose(cluster::InitProducer{}, in_epoch(on_allocated));
+        return core_.member->propose(cluster::InitProducer{}, scope_.guard(on_allocated));
     }
     start_removal();
     if (is_removing_) return space_waiters_.push_back(name);
@@ -303,7 +305,7 @@ void TransactionCoordinator::allocate_producer(const std::string& name) {
                         "have open transactions; the client retries until one ends",
                         name, ids_.count(), core_.options.max_transactional_ids, ids_.bytes(),
                         ids_.limit_bytes(core_.state())));
-    core_.loop.post(in_epoch([this, name] {
+    core_.loop.post(scope_.guard([this, name] {
         active_.at(name).is_busy = false;
         respond(name, ErrorCode::kCoordinatorNotAvailable);
     }));
@@ -383,7 +385,7 @@ void TransactionCoordinator::store(const std::string& name, Transaction next,
         if (next.state == TransactionState::kCommitting) last_commit_ = result->index;
         then(StoreResult::kStored);
     };
-    core_.member->propose(std::move(command), in_epoch(std::move(on_result)));
+    core_.member->propose(std::move(command), scope_.guard(std::move(on_result)));
 }
 
 // --- markers ---
@@ -393,7 +395,7 @@ void TransactionCoordinator::write_marker(const std::string& name, cluster::Topi
     if (topic == nullptr) return on_marker(name);
     const auto again = [this, name, partition] {
         core_.loop.after_ms(kCoordinatorRetryMs,
-                            in_epoch([=, this] { write_marker(name, partition); }));
+                            scope_.guard([=, this] { write_marker(name, partition); }));
     };
     const cluster::NodeId leader = core_.leader_of(*topic);
     if (leader == cluster::kNobody) return again();
@@ -401,7 +403,7 @@ void TransactionCoordinator::write_marker(const std::string& name, cluster::Topi
     const MarkCall call{partition, active.stored.producer, active.version};
     core_.member->call(
         leader, encode_call(call), core_.options.call_timeout_ms,
-        in_epoch([this, name, again](const Result<std::string>& bytes) {
+        scope_.guard([this, name, again](const Result<std::string>& bytes) {
             append_answer(bytes).outcome == AppendOutcome::kAppended ? on_marker(name) : again();
         }));
 }
@@ -429,7 +431,7 @@ void TransactionCoordinator::finish(const std::string& name) {
           [this, name](StoreResult result) {
               if (result == StoreResult::kStored || result == StoreResult::kConflict)
                   return finish(name);
-              core_.loop.after_ms(kMarkersMs, in_epoch([this, name] { finish(name); }));
+              core_.loop.after_ms(kMarkersMs, scope_.guard([this, name] { finish(name); }));
           });
 }
 
@@ -439,7 +441,7 @@ void TransactionCoordinator::tick() {
     const std::uint64_t now_ms = core_.loop.now_ms();
     const std::vector<std::string> due = checks_.take_due(now_ms, kSliceTransactions);
     core_.loop.after_ms(checks_.has_due(now_ms) ? 1 : kCoordinatorTickMs,
-                        in_epoch([this] { tick(); }));
+                        scope_.guard([this] { tick(); }));
     const auto is_active = [this](const std::string& name) {
         return stage_ == Stage::kRunning && active_.contains(name);
     };

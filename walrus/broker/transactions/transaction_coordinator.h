@@ -11,6 +11,7 @@
 #include <memory>
 #include <set>
 
+#include "walrus/broker/cancel_scope.h"
 #include "walrus/broker/transactions/check_queue.h"
 #include "walrus/broker/transactions/open_transaction_index.h"
 #include "walrus/broker/transactions/pending_offsets.h"
@@ -20,7 +21,7 @@
 
 namespace walrus::broker {
 
-struct Core;
+struct MainCore;
 
 // Used on the event loop.  `core` must outlive it.  The requests of one transactional id take
 // effect in order, and are durable when their callback reports success.
@@ -31,7 +32,7 @@ public:
     using Places = std::set<std::pair<std::string, std::int32_t>>;  // Topics and partitions.
     using Stamped = std::function<void(ErrorCode, std::uint64_t stamp)>;
 
-    explicit TransactionCoordinator(Core& core);
+    explicit TransactionCoordinator(MainCore& core);
 
     // Starts over after this broker became the controller, ceased to be it, or was closed.  Waiting
     // requests fail with a retriable error.
@@ -127,15 +128,6 @@ private:
         std::uint64_t deadline_ms = 0;  // When the open transaction times out, by the loop's clock.
     };
 
-    // Wraps a callback so that it does nothing after the next reset().
-    template <class Callback>
-    auto in_epoch(Callback callback) {
-        return
-            [alive = std::weak_ptr(alive_), callback = std::move(callback)](const auto&... args) {
-                if (!alive.expired()) callback(args...);
-            };
-    }
-
     bool is_coordinator() const;
     // Fences earlier coordinators, and then loads the unfinished transactions.
     void claim_epoch();
@@ -199,7 +191,7 @@ private:
     // Accounts for a slice, and resumes the requests that have waited for space.
     void end_removal(const std::vector<TransactionalIds::Removal>& removals, bool was_applied);
 
-    Core& core_;
+    MainCore& core_;
     Stage stage_ = Stage::kLoading;
     cluster::Index epoch_ = 0;        // The version of kTransactionReignNote.
     cluster::Index last_commit_ = 0;  // The index of the command that decided the last commit.
@@ -217,7 +209,7 @@ private:
     std::vector<StatusCallback> load_waiters_;
     TransactionStats counters_;
     net::Seldom log_limiter_;
-    std::shared_ptr<const int> alive_ = std::make_shared<int>();
+    CancelScope scope_;  // reset() restarts it.
 };
 
 }  // namespace walrus::broker

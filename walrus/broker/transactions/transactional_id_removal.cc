@@ -14,7 +14,7 @@ namespace walrus::broker {
 void TransactionCoordinator::start_removal() {
     if (is_removing_ || !ids_.has_work(core_.state(), core_.loop.wall_ms())) return;
     is_removing_ = true;
-    core_.loop.after_ms(1, in_epoch([this] { remove_ids(); }));
+    core_.loop.after_ms(1, scope_.guard([this] { remove_ids(); }));
 }
 
 // A request that arrives while its id is being removed races with the removal.  Both name the
@@ -35,7 +35,7 @@ void TransactionCoordinator::remove_ids() {
             return reset();
         end_removal(removals, result->applied());
     };
-    core_.member->propose(std::move(command), in_epoch(std::move(on_result)));
+    core_.member->propose(std::move(command), scope_.guard(std::move(on_result)));
 }
 
 void TransactionCoordinator::end_removal(const std::vector<TransactionalIds::Removal>& removals,

@@ -9,7 +9,8 @@
 namespace walrus::member {
 
 ClusterMember::ClusterMember(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {
-    set_parts({.self = {impl_->options_.id, impl_->boot_},
+    set_parts({.loop = &impl_->loop_,
+               .self = {impl_->options_.id, impl_->boot_},
                .state = &impl_->state_,
                .segments = impl_->segments_.get(),
                .wake = impl_->wake_.get(),

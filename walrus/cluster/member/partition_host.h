@@ -9,11 +9,13 @@
 #include <string>
 #include <vector>
 
+#include "walrus/base/assert.h"
 #include "walrus/base/result.h"
 #include "walrus/cluster/member/trace.h"
 #include "walrus/cluster/metadata/cluster_state.h"
 #include "walrus/cluster/metadata/topics/topic_lookup.h"
 #include "walrus/cluster/segments/output.h"
+#include "walrus/net/loop.h"
 #include "walrus/records/producer_table.h"
 
 namespace walrus::member {
@@ -105,7 +107,10 @@ public:
     // --- the cluster ---
     cluster::LeaderId self() const { return parts_.self; }
     // Returns the applied metadata.  Outside the main shard, it is partial (partial_state.h).
-    const cluster::ClusterState& state() const { return *parts_.state; }
+    const cluster::ClusterState& state() const {
+        WALRUS_ASSERT(!parts_.loop->is_foreign());
+        return *parts_.state;
+    }
     // Gives access to the notes of transactions and producers, which the other shards do not copy.
     // They are at least as new as state().
     virtual LockedNotes lock_notes() const { return LockedNotes(state()); }
@@ -174,6 +179,7 @@ public:
 
 protected:
     struct Parts {
+        const net::Loop* loop = nullptr;
         cluster::LeaderId self = {};
         const cluster::ClusterState* state = nullptr;
         SegmentHost* segments = nullptr;

@@ -43,11 +43,7 @@ bool kind_fits(const ClusterData& data, const std::vector<Note>& changes, NoteKi
 }  // namespace
 
 NoteKind note_kind(std::string_view name) {
-    if (name.starts_with("transaction/") || name.starts_with("transaction-open/") ||
-        name.starts_with("producer/"))
-        return NoteKind::kTransactions;
-    if (name.starts_with("cluster/") || name.starts_with("listeners/")) return NoteKind::kCluster;
-    return name.starts_with("share-") ? NoteKind::kShareGroups : NoteKind::kGroups;
+    return class_of_entry(name).budget;
 }
 
 NoteBudget note_budget(const ClusterState& state, NoteKind kind) {

@@ -10,16 +10,9 @@
 #include <vector>
 
 #include "walrus/cluster/metadata/cluster_state.h"
+#include "walrus/cluster/metadata/entry_classes.h"
 
 namespace walrus::cluster {
-
-// The kind of a note follows from the beginning of its name (broker/notes.h).
-enum class NoteKind : std::uint8_t {
-    kTransactions,  // "transaction/", "transaction-open/" and "producer/".
-    kCluster,       // "cluster/" and "listeners/": users, ACLs, quotas and the cluster version.
-    kShareGroups,   // "share-", which no broker writes below cluster version 6.
-    kGroups,        // All other names: consumer groups, and configs of groups and brokers.
-};
 
 inline constexpr std::uint64_t kTransactionNotesBudgetBytes = 1 << 30;
 inline constexpr std::uint64_t kClusterNotesBudgetBytes = 64 << 20;

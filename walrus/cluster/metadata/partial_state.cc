@@ -2,6 +2,7 @@
 
 #include <iterator>
 
+#include "walrus/cluster/metadata/entry_classes.h"
 #include "walrus/cluster/metadata/racks.h"
 #include "walrus/cluster/metadata/segment_list.h"
 #include "walrus/cluster/metadata/share_state.h"
@@ -11,9 +12,7 @@ namespace {
 
 // These notes can number millions.  The shards read those of transactions from the main shard.
 bool is_needed_by_shards(std::string_view note) {
-    return !note.starts_with("group") && !note.starts_with("transaction-open/") &&
-           !note.starts_with("transaction/") && !note.starts_with("producer/") &&
-           !note.starts_with(kShareStateNotes) && !note.starts_with(kShareMemberNotes);
+    return class_of_entry(note).has(EntryClass::kInShards);
 }
 
 PartitionUpdate without_segments(const Topic& partition) {

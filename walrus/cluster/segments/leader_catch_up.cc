@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "walrus/base/coverage_mark.h"
 #include "walrus/cluster/segments/segment_leader.h"
 
 namespace walrus::cluster {
@@ -36,6 +37,7 @@ void SegmentLeader::note_boot(NodeId node, BootId boot) {
 }
 
 void SegmentLeader::fall_behind(Peer& peer) {
+    reached<"a follower falls behind">();
     // The leader's own replica is the source of every catch-up.
     peer.lost = peer.id.node == segment_.leader.node || peer.presence != Presence::kPresent;
     if (!peer.lost) set_absent(peer.id.node);
@@ -63,6 +65,7 @@ bool SegmentLeader::has_catch_up() const {
 }
 
 void SegmentLeader::begin_catch_up(NodeId node, Output& out) {
+    reached<"a follower catches up from disk">();
     for (Peer& peer : peers_) {
         if (&peer != follower(node) || peer.presence != Presence::kAbsent) continue;
         peer.is_far_behind = lag_bytes(node) > options_.max_catch_up_bytes;

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "walrus/base/coverage_mark.h"
 #include "walrus/cluster/metadata/mutants.h"
 #include "walrus/cluster/segments/segment_leader.h"
 
@@ -30,6 +31,7 @@ bool SegmentLeader::is_delayed_by_link() const {
 }
 
 void SegmentLeader::rewind(Peer& peer, std::uint64_t length) {
+    reached<"a leader resends batches">();
     peer.next = length;
     if (peer.flow) peer.flow->rewind(length);
 }

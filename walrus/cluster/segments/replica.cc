@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "walrus/base/bytes.h"
+#include "walrus/base/coverage_mark.h"
 #include "walrus/cluster/metadata/mutants.h"
 #include "walrus/cluster/segments/message_fields.h"
 
@@ -345,6 +346,7 @@ void Replica::persisted(std::uint64_t ticket, Output& out) {
 }
 
 void Replica::write_failed(Output& out) {
+    reached<"a write of a replica fails">();
     if (failed_) return;
     failed_ = true;
     for (const Waiting& waiting : waiting_) {

@@ -4,11 +4,15 @@
 #include <variant>
 #include <vector>
 
+#include "walrus/base/coverage_mark.h"
+#include "walrus/base/defect.h"
 #include "walrus/cluster/store/store.h"
 
 namespace walrus::replica_store {
 
 void ReplicaStore::submit_urgent_writes() {
+    reached<"urgent writes pass a full WAL">();
+    if (defect_on(Defect::kRemovalNeedsSpace)) return;
     std::vector<Frame> frames;
     std::map<cluster::SegmentKey, std::size_t> removal_at;
     for (; !waiting_.empty(); waiting_.pop_front()) {

@@ -6,7 +6,6 @@
 #include <future>
 
 #include "walrus/net/io_loops.h"
-#include "walrus/net/loop_mesh.h"
 #include "walrus/net/peers/test_peers.h"
 #include "walrus/net/tls/test_certificates.h"
 
@@ -28,7 +27,7 @@ protected:
         if (has_tls) options.tls = authority_.issue();
         listen(id, options);
         for (LoopPeers* const peers : loop_peers(id))
-            run_and_wait(peers->loop(), [&] {
+            peers->loop().run_and_wait([&] {
                 peers->set_receiver([this, id](PeerId from, std::uint8_t, const Payload& frame) {
                     loop_.loop().post([this, id, from, kept = frame.part(frame.text())] {
                         received_.push_back(kept);
@@ -43,7 +42,7 @@ protected:
     }
     static void await_connected(LoopPeers& peers, PeerId peer, bool expected = true) {
         for (bool is_connected = !expected; is_connected != expected;)
-            run_and_wait(peers.loop(), [&] { is_connected = peers.is_connected(peer); });
+            peers.loop().run_and_wait([&] { is_connected = peers.is_connected(peer); });
     }
     void expect_random_frames_to_arrive(bool has_tls) {
         SeededRandom random(testing::test_seed());
@@ -58,7 +57,7 @@ protected:
         LoopPeers& sender = *loop_peers(1).at(1);
         await_connected(sender, 2);
         for (const std::string& frame : frames)
-            run_and_wait(sender.loop(), [&] { sender.send(2, 0, frame); });
+            sender.loop().run_and_wait([&] { sender.send(2, 0, frame); });
         wait_until([&] { return received_.size() == frames.size(); });
         for (std::size_t i = 0; i < frames.size(); ++i)
             ASSERT_TRUE(received_[i].text() == frames[i]) << "frame " << i;
@@ -87,7 +86,7 @@ TEST_F(LoopPeersTest, APeerWithOneLoopReceivesOnThatLoop) {
     meet(1, 2);
     for (LoopPeers* const sender : loop_peers(1)) {
         await_connected(*sender, 2);
-        run_and_wait(sender->loop(), [&] { sender->send_control(2, 1, "ack"); });
+        sender->loop().run_and_wait([&] { sender->send_control(2, 1, "ack"); });
     }
     wait_for("2 got 1/1 ack", 2);
 }
@@ -114,7 +113,7 @@ TEST_F(LoopPeersTest, TheConnectionsFollowAPeerThatMovesAndEndWithItsRemoval) {
     start_with_loops(2, 1);
     introduce(2, 1, nodes_[1].address);
     await_connected(sender, 2);
-    run_and_wait(sender.loop(), [&] { sender.send(2, 0, "batch"); });
+    sender.loop().run_and_wait([&] { sender.send(2, 0, "batch"); });
     wait_for("2 loop got 1");
     loop_.run([&] { nodes_[2].transport->remove_peer(1); });
     await_connected(sender, 2, false);

@@ -8,7 +8,6 @@
 #include "walrus/base/assert.h"
 #include "walrus/base/log.h"
 #include "walrus/net/listener.h"
-#include "walrus/net/loop_mesh.h"
 #include "walrus/net/peers/loop_peers.h"
 #include "walrus/net/peers/peer_context.h"
 #include "walrus/net/peers/peer_link.h"
@@ -136,7 +135,7 @@ Status Transporter::renew_tls() {
 Transporter::~Transporter() {
     context_->options.on_event = nullptr;
     context_->on_link = nullptr;
-    for (const auto& each : loop_peers_) run_and_wait(each->loop(), [&] { each->close(); });
+    for (const auto& each : loop_peers_) each->loop().run_and_wait([&] { each->close(); });
     context_->loop.cancel(sweep_timer_);
     if (listener_ != nullptr) listener_->close();
     const auto peers = std::exchange(peers_, {});

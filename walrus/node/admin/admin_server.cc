@@ -121,9 +121,12 @@ HttpQueue classify(std::string_view method, std::string_view path) {
 class HttpServer final : public AdminServer {
 public:
     HttpServer(std::uint32_t max_connections, std::size_t max_buffered_bytes)
-        : http_(max_connections, max_buffered_bytes, classify) {}
+        : http_(max_connections, max_buffered_bytes, classify) {
+        route();
+    }
     ~HttpServer() override;
 
+    const HttpRouter& router() const { return router_; }
     Status bind(const std::string& host, std::uint16_t port);
     std::uint16_t port() const override { return port_; }
     void set_access(AdminAccess access, AllowedHosts hosts) override {
@@ -197,7 +200,6 @@ Status HttpServer::bind(const std::string& host, std::uint16_t port) {
 
 void HttpServer::serve(const AdminSource& source) {
     source_ = &source;
-    route();
     http_.start([this](HttpRequest& request) { return respond(request); });
 }
 
@@ -551,6 +553,10 @@ void HttpServer::trace(const HttpRequest& request, HttpResponse& response) {
 }
 
 }  // namespace
+
+std::vector<std::string> AdminServer::changing_routes() {
+    return HttpServer(0, 0).router().post_patterns();
+}
 
 Result<std::unique_ptr<AdminServer>> AdminServer::listen(const std::string& host,
                                                          std::uint16_t port,

@@ -29,6 +29,8 @@ public:
     static Result<std::unique_ptr<AdminServer>> listen(const std::string& host, std::uint16_t port,
                                                        std::uint32_t max_connections,
                                                        std::size_t max_buffered_bytes);
+    // Returns the path patterns of the routes that change state.
+    static std::vector<std::string> changing_routes();
     // Waits for the requests in hand; the loop need not run.
     virtual ~AdminServer() = default;
 

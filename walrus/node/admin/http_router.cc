@@ -34,6 +34,13 @@ void HttpRouter::post(std::string pattern, Handler handler) {
     routes_.push_back({"POST", std::move(pattern), std::move(handler)});
 }
 
+std::vector<std::string> HttpRouter::post_patterns() const {
+    std::vector<std::string> patterns;
+    for (const Route& route : routes_)
+        if (route.method == "POST") patterns.push_back(route.pattern);
+    return patterns;
+}
+
 bool HttpRouter::dispatch(HttpRequest& request, HttpResponse& response) const {
     const std::string method = request.method == "HEAD" ? "GET" : request.method;
     for (const Route& route : routes_) {

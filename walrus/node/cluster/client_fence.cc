@@ -6,8 +6,8 @@
 #include <iterator>
 #include <utility>
 
+#include "walrus/base/coverage_mark.h"
 #include "walrus/base/log.h"
-#include "walrus/base/thread_name.h"
 #include "walrus/cluster/member/health/health_reporter.h"
 
 namespace walrus::node {
@@ -24,18 +24,13 @@ constexpr std::uint32_t kBlockedChecks = 3;
 }  // namespace
 
 ClientFence::ClientFence(const Parts& parts)
-    : parts_(parts), watchdog_([this] { run_watchdog(); }) {
+    : parts_(parts),
+      watchdog_(parts.platform.start_watchdog(kWatchdogMs, [this] { check_stall(); })) {
     check();
 }
 
 ClientFence::~ClientFence() {
-    parts_.loop.cancel(timer_);
-    {
-        const MutexLock lock(mutex_);
-        is_stopping_ = true;
-        stopped_.notify_all();
-    }
-    watchdog_.join();
+    parts_.platform.main_loop().cancel(timer_);
 }
 
 bool ClientFence::is_peer_port_blocked() const {
@@ -51,7 +46,7 @@ bool ClientFence::is_peer_port_blocked() const {
 }
 
 void ClientFence::check() {
-    timer_ = parts_.loop.after_ms(kFenceCheckMs, [this] { check(); });
+    timer_ = parts_.platform.main_loop().after_ms(kFenceCheckMs, [this] { check(); });
     MutexLock lock(mutex_);
     can_fail_over_ = parts_.member.state().data().nodes.size() > 2;
     const std::uint64_t stall_ms = std::exchange(loop_stall_ms_, 0);
@@ -74,21 +69,19 @@ void ClientFence::check() {
     if (was_open == reason_.empty()) return;
     for (const auto& listener : parts_.listeners) listener->set_rejecting(was_open);
     if (!was_open) return log(LogLevel::kInfo, "accepting client connections again");
+    reached<"a fenced broker closes its connections">();
     log(LogLevel::kWarn,
         fmt::format("closing all client connections, so that clients use other brokers: {}",
                     reason_));
 }
 
-// The thread counts its own waits instead of reading a clock, so a paused process is no stall.
-void ClientFence::run_watchdog() {
-    set_thread_name("watchdog");
-    MutexLock lock(mutex_);
-    while (!is_stopping_) {
-        if (can_fail_over_) loop_stall_ms_ += kWatchdogMs;
-        if (loop_stall_ms_ >= parts_.session_timeout_ms + kTakeOverMs)
-            for (const auto& listener : parts_.listeners) listener->interrupt_clients();
-        stopped_.wait_for(lock, kWatchdogMs);
-    }
+// It counts its own calls instead of reading a clock, so a paused process is no stall.
+void ClientFence::check_stall() {
+    const MutexLock lock(mutex_);
+    if (can_fail_over_) loop_stall_ms_ += kWatchdogMs;
+    if (loop_stall_ms_ < parts_.session_timeout_ms + kTakeOverMs) return;
+    reached<"a stalled main loop loses its clients">();
+    for (const auto& listener : parts_.listeners) listener->interrupt_clients();
 }
 
 }  // namespace walrus::node

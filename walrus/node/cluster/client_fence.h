@@ -8,13 +8,13 @@
 #include <cstdint>
 #include <memory>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "walrus/base/mutex.h"
 #include "walrus/cluster/member/member.h"
 #include "walrus/net/frame_server.h"
 #include "walrus/net/peers/peer_transport.h"
+#include "walrus/node/platform/platform.h"
 
 namespace walrus::node {
 
@@ -24,7 +24,7 @@ class ClientFence {
 public:
     // All references must outlive the fence, and the list of listeners must not change.
     struct Parts {
-        net::Loop& loop;
+        Platform& platform;
         const member::ClusterMember& member;
         const net::PeerTransport& transport;
         const std::vector<std::unique_ptr<net::FrameServer>>& listeners;
@@ -44,19 +44,18 @@ private:
     void check();
     // Returns true if a majority responds to this broker's pings, but cannot connect to it.
     bool is_peer_port_blocked() const;
-    void run_watchdog();
+    // Disconnects the clients if the main loop has stalled.  The watchdog calls it.
+    void check_stall();
 
     const Parts parts_;
     net::TimerId timer_ = 0;
     std::string reason_;
     std::uint32_t blocked_checks_ = 0;
 
-    Mutex mutex_;  // Guards the next three fields.
+    Mutex mutex_;  // Guards the next two fields.
     std::uint64_t loop_stall_ms_ = 0;
     bool can_fail_over_ = false;
-    bool is_stopping_ = false;
-    CondVar stopped_;
-    std::thread watchdog_;
+    std::shared_ptr<const void> watchdog_;
 };
 
 }  // namespace walrus::node

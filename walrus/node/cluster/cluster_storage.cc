@@ -46,12 +46,12 @@ ClusterStorage::ClusterStorage(StorageParts parts, bool begins)
     : parts_(std::move(parts)),
       config_(parts_.config),
       begins_(begins),
-      workers_(config_.workers) {}
+      workers_(parts_.platform.start_workers(WorkerKind::kDisk, config_.workers)) {}
 
 ClusterStorage::~ClusterStorage() {
     parts_.loop.cancel(linger_);
     if (object_store_ != nullptr) object_store_->cancel();
-    workers_.stop();
+    workers_->stop();
     member_.reset();
 }
 
@@ -61,7 +61,7 @@ Status ClusterStorage::open() {
     WALRUS_RETURN_IF_ERROR(listen());
     const member::MemberOptions options = make_options();
     if (!config_.object_store.empty()) {
-        auto host = ObjectStoreHost::open(config_, parts_.object_store_memory);
+        auto host = ObjectStoreHost::open(config_, parts_.platform, parts_.object_store_memory);
         if (!host) return host.error();
         object_store_ = *std::move(host);
     }
@@ -79,6 +79,8 @@ Status ClusterStorage::open() {
     for_broker.failed = [this](const Error& error) { fail(error, false); };
     if (object_store_ != nullptr) for_broker.remote = object_store_->context();
     for_broker.remote_cache_bytes = parts_.object_store_memory.cache_bytes;
+    for_broker.clock = &parts_.platform.clock();
+    parts_.platform.tuning().broker(for_broker);
     auto broker = broker::ClusterBroker::open(std::move(for_broker), parts_.loop);
     if (!broker) return broker.error();
     broker_ = *std::move(broker);
@@ -124,15 +126,15 @@ Status ClusterStorage::listen() {
     net::PeerTransportOptions options = transport_options(config_);
     if (parts_.only_checks) options.port = 0;  // Whoever has it may keep it.
     options.max_unsent_bytes = parts_.memory.peer_queue_bytes;
-    options.loops = parts_.shard_loops;
     options.on_event = [this](const net::PeerEvent& event) { on_peer_event(event); };
-    auto transport = net::PeerTransport::listen(parts_.loop, parts_.random, options);
+    auto transport = parts_.platform.listen_for_peers(parts_.loop, parts_.shard_loops, options);
     const bool is_taken = !transport && transport.error().code == Errc::kBusy;
     if (is_taken && !config_.expects_peers()) {
         // Several servers on one machine need no ports for peers of their own.
         port_taken_ = transport.error();
         options.port = options.advertise_port = 0;
-        transport = net::PeerTransport::listen(parts_.loop, parts_.random, std::move(options));
+        transport =
+            parts_.platform.listen_for_peers(parts_.loop, parts_.shard_loops, std::move(options));
     }
     if (!transport) return transport.error();
     transport_ = *std::move(transport);
@@ -151,7 +153,7 @@ Status ClusterStorage::check_port() const {
 
 member::MemberOptions ClusterStorage::make_options() {
     member::MemberOptions options = member_options(parts_, transport_->address());
-    options.run_elsewhere = [this](std::function<void()> work) { workers_.run(std::move(work)); };
+    options.run_elsewhere = [this](std::function<void()> work) { workers_->run(std::move(work)); };
     options.is_new =
         begins_ && !holds_lone_data(config_, parts_.disk) && !config_.restore_from_object_store;
     options.shards.peers = transport_->loop_peers();
@@ -204,16 +206,17 @@ Status ClusterStorage::join() {
         if (seed != config_.join && seed != transport_->address()) addresses.push_back(seed);
     const std::string ways = fmt::format("{}", fmt::join(addresses, ", "));
     log(LogLevel::kInfo, "joining the cluster through " + ways);
-    net::AsioLoop loop;
-    auto transport = net::PeerTransport::listen(
-        loop, parts_.random, {.host = config_.raft_host, .tls = peer_tls_files(config_)});
+    const std::unique_ptr<StartupLoop> startup = parts_.platform.make_startup_loop();
+    net::Loop& loop = startup->loop();
+    auto transport = parts_.platform.listen_for_peers(
+        loop, {}, {.host = config_.raft_host, .tls = peer_tls_files(config_)});
     if (!transport) return transport.error();
     Status joined = Error{Errc::kTimeout, "no response"};
     member::ClusterMember::join(make_options(), addresses, loop, **transport, [&](Status status) {
         joined = std::move(status);
-        loop.stop();
+        startup->stop();
     });
-    loop.run();
+    startup->run();
     if (joined) return {};
     const Error& error = joined.error();
     const bool is_unreachable = error.code == Errc::kIo || error.code == Errc::kTimeout;

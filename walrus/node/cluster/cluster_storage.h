@@ -10,7 +10,6 @@
 
 #include "walrus/base/result.h"
 #include "walrus/broker/cluster_broker.h"
-#include "walrus/broker/worker_pool.h"
 #include "walrus/cluster/member/joining/seed_registry.h"
 #include "walrus/node/cluster/member_admin.h"
 #include "walrus/node/remote/object_store_host.h"
@@ -35,7 +34,7 @@ public:
     Status check();
 
     broker::ClusterBroker& broker() { return *broker_; }
-    const member::ClusterMember& cluster_member() const { return *member_; }
+    member::ClusterMember& cluster_member() const { return *member_; }
     const net::PeerTransport& transport() const { return *transport_; }
     MemberAdmin& admin() { return *admin_; }
     // kNoSpace: writes wait or are rejected until the disk has space again.
@@ -73,7 +72,7 @@ private:
     const StorageParts parts_;
     const Config& config_;
     const bool begins_;  // A cluster, with this start.
-    broker::WorkerPool workers_;
+    const std::unique_ptr<Workers> workers_;
     net::TimerId linger_ = 0;
     std::unique_ptr<ObjectStoreHost> object_store_;  // It is null if none is configured.
     // Each stands on those above it, but the member tells the broker.

@@ -7,7 +7,6 @@
 #include "walrus/base/log.h"
 #include "walrus/cluster/member/joining/claims.h"
 #include "walrus/cluster/member/member.h"
-#include "walrus/net/asio_loop.h"
 #include "walrus/node/cluster/peer_options.h"
 
 namespace walrus::node {
@@ -23,9 +22,9 @@ bool is_reached_by_others(const Config& config) {
 Result<bool> listen_for_claims(const StorageParts& parts) {
     const Config& config = parts.config;
     if (config.first_start_wait_ms == 0 || !is_reached_by_others(config)) return false;
-    net::AsioLoop loop;
-    const auto transport =
-        net::PeerTransport::listen(loop, parts.random, transport_options(config));
+    const std::unique_ptr<StartupLoop> startup = parts.platform.make_startup_loop();
+    net::Loop& loop = startup->loop();
+    const auto transport = parts.platform.listen_for_peers(loop, {}, transport_options(config));
     if (!transport) return false;  // Who needs the port says so when it opens it.
     log(LogLevel::kInfo,
         fmt::format("the data directory is empty; listening at {} for {} ms in case an existing "
@@ -35,9 +34,9 @@ Result<bool> listen_for_claims(const StorageParts& parts) {
     member::listen_first(loop, **transport, (*transport)->address(), config.first_start_wait_ms,
                          [&](Result<bool> result) {
                              is_wanted = std::move(result);
-                             loop.stop();
+                             startup->stop();
                          });
-    loop.run();
+    startup->run();
     return is_wanted;
 }
 

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "walrus/node/disk_facts.h"
 #include "walrus/node/server.h"
 
 namespace walrus::node {
@@ -39,12 +38,15 @@ member::MemberOptions member_options(const StorageParts& parts, const std::strin
     options.directory = config.cluster_dir();
     options.id = config.node_id;
     options.shards.count = parts.shards;
-    options.shards.loops.assign(parts.shard_loops.begin(), parts.shard_loops.end());
+    options.shards.loops = parts.shard_loops;
     const std::vector<std::string> directories = config.node_dirs();
     for (std::size_t i = 1; i < directories.size(); ++i)
         options.extra_directories.push_back(directories[i] + "/cluster");
     options.forgets_offline_stores = config.forget_offline_data_dirs;
-    if (!config.is_ephemeral) options.disk_space = &disk_space;
+    if (!config.is_ephemeral)
+        options.disk_space = [&platform = parts.platform](const std::string& path) {
+            return platform.disk_space(path);
+        };
     options.disk_reserve_bytes = config.disk_reserve_bytes;
     options.peer_address = peer_address;
     options.text_address = parts.text_address;
@@ -76,6 +78,9 @@ member::MemberOptions member_options(const StorageParts& parts, const std::strin
     options.backend =
         config.disable_io_uring && may_be_uring ? wal::Backend::kBuffered : config.io_backend;
     options.env = &parts.disk;
+    options.clock = &parts.platform.clock();
+    options.random = &parts.platform.random();
+    parts.platform.tuning().member(options);
     return options;
 }
 

@@ -93,11 +93,10 @@ void handle(const Context& context, DescribeLogDirsRequest request, Call call) {
             directory.error = ErrorCode::kKafkaStorageError;
             continue;
         }
-        std::error_code error;
-        const std::filesystem::space_info space = std::filesystem::space(path, error);
-        if (error) continue;
-        directory.total_bytes = static_cast<std::int64_t>(space.capacity);
-        directory.usable_bytes = static_cast<std::int64_t>(space.available);
+        const env::DiskSpace space = context.options.disk_space(path);
+        if (space.size_bytes == 0) continue;
+        directory.total_bytes = static_cast<std::int64_t>(space.size_bytes);
+        directory.usable_bytes = static_cast<std::int64_t>(space.free_bytes);
     }
     if (!request.topics) request.topics = all_partitions(context.broker);
     const broker::BrokerId self = context.broker.cluster().self;

@@ -1,6 +1,7 @@
 // ListOffsets, OffsetForLeaderEpoch and DeleteRecords: where a partition begins and ends.
 #include <algorithm>
 
+#include "walrus/base/defect.h"
 #include "walrus/node/kafka/errors.h"
 #include "walrus/node/kafka/requests.h"
 #include "walrus/node/kafka/waiting_answer.h"
@@ -121,6 +122,7 @@ void find_time(broker::Partition& partition, std::int64_t time, bool is_committe
         search.look(first_ms);
     };
     if (is_committed_only) return partition.stable_offset(std::move(on_end));
+    if (defect_on(Defect::kTimeSearchUnconfirmed)) return search.look(first_ms);
     partition.end_offset(std::move(on_end));
 }
 

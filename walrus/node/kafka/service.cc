@@ -35,7 +35,7 @@ KafkaService::~KafkaService() {
             if (number == 0)
                 work(number);
             else
-                net::run_and_wait(*shared_->mesh.loops()[number], [&] { work(number); });
+                shared_->mesh.loops()[number]->run_and_wait([&] { work(number); });
         }
     };
     on_each_loop([this](std::uint32_t number) { shared_->mesh.close(number); });

@@ -9,6 +9,7 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -18,6 +19,7 @@
 #include "walrus/base/relaxed_counter.h"
 #include "walrus/broker/broker.h"
 #include "walrus/broker/groups/groups.h"
+#include "walrus/env/disk_space.h"
 #include "walrus/net/connection_handler.h"
 #include "walrus/net/loop.h"
 #include "walrus/node/access/caller.h"
@@ -42,6 +44,9 @@ struct KafkaOptions {
     // What DescribeConfigs tells about this broker.
     std::vector<broker::ConfigEntry> broker_configs = {};
     std::vector<std::string> data_directories = {""};  // For DescribeLogDirs.
+    std::function<env::DiskSpace(const std::string& directory)> disk_space = [](const auto&) {
+        return env::DiskSpace();
+    };
 };
 
 // Since the start.

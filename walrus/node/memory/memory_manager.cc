@@ -83,9 +83,9 @@ MemoryManager::MemoryManager(net::Loop& loop, std::uint64_t configured_bytes,
     read_cache_->set_limit_bytes(plan_.read_cache_bytes);
 }
 
-void MemoryManager::start() {
+void MemoryManager::start(Platform& platform) {
     if (limits_.address_space_bytes) limit_heap_arenas();
-    trimmer_ = std::make_unique<broker::WorkerPool>(1);
+    trimmer_ = platform.start_workers(WorkerKind::kHeap, 1);
     log(LogLevel::kInfo,
         fmt::format(
             "the memory budget is {} MiB ({}), of which {} MiB are reserved for fixed parts",

@@ -6,10 +6,10 @@
 #include <memory>
 #include <string>
 
-#include "walrus/broker/worker_pool.h"
 #include "walrus/net/memory_budget.h"
 #include "walrus/node/memory/memory_limit.h"
 #include "walrus/node/memory/memory_plan.h"
+#include "walrus/node/platform/platform.h"
 #include "walrus/wal/read_cache.h"
 
 namespace walrus::node {
@@ -35,7 +35,7 @@ public:
                   bool has_object_store = false);
 
     // Logs the budget, and prepares the allocator.  Call this before the broker starts its threads.
-    void start();
+    void start(Platform& platform);
     // Plans again for the current number of WALs and connections, and trims the heap if that is
     // due.  Call this once a second.
     void tick(std::uint64_t wals);
@@ -66,7 +66,7 @@ private:
     MemoryPlan plan_;
     TrimSchedule trims_;
     std::unique_ptr<wal::ReadCache> read_cache_;
-    std::unique_ptr<broker::WorkerPool> trimmer_;  // Null until start().
+    std::unique_ptr<Workers> trimmer_;  // Null until start().
 };
 
 }  // namespace walrus::node

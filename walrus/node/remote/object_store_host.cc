@@ -1,20 +1,14 @@
 #include "walrus/node/remote/object_store_host.h"
 
 #include <fmt/format.h>
-#include <sys/resource.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <utility>
 
 #include "walrus/base/log.h"
-#include "walrus/base/thread_name.h"
 #include "walrus/broker/remote/restore.h"
 #include "walrus/cluster/member/joining/first_member.h"
 #include "walrus/cluster/member/member_file.h"
-#include "walrus/env/posix_env.h"
-#include "walrus/net/asio_loop.h"
-#include "walrus/net/tls/system_certificates.h"
 #include "walrus/node/storage.h"
 
 namespace walrus::node {
@@ -24,39 +18,13 @@ constexpr std::uint32_t kDownloadThreads = 16;
 // A checkpoint, the cleanup and a check of the bucket can run beside the uploads.
 constexpr std::uint32_t kFurtherUploadThreads = 3;
 
-Result<std::unique_ptr<objectstore::ObjectStore>> open_store(const Config& config) {
-    static SystemRandom random;
-    objectstore::Options options{.url = config.object_store,
-                                 .endpoint = config.object_store_endpoint,
-                                 .region = config.object_store_region,
-                                 .ca_file = config.object_store_ca,
-                                 .kms_key_id = config.object_store_kms_key_id,
-                                 .addressing = config.object_store_addressing,
-                                 .environment = config.aws_environment};
-    const auto is_readable = [](const std::string& path) {
-        return ::access(path.c_str(), R_OK) == 0;
+// Returns a function that delays the start by a number of milliseconds.
+std::function<void(std::uint64_t)> pause_start(Platform& platform) {
+    return [&platform](std::uint64_t duration_ms) {
+        const std::unique_ptr<StartupLoop> startup = platform.make_startup_loop();
+        startup->loop().after_ms(duration_ms, [&] { startup->stop(); });
+        startup->run();
     };
-    if (!options.ca_file.empty() && !is_readable(options.ca_file))
-        return Error{Errc::kInvalidArgument,
-                     fmt::format("object_store_ca: cannot read {}", options.ca_file)};
-    if (const auto file = net::find_system_ca_file(is_readable))
-        options.environment.try_emplace("SSL_CERT_FILE", *file);
-    return objectstore::open(options, env::posix_env(), system_clock(), random);
-}
-
-// Uploads hash and encrypt much data, and must not take the CPU from the event loops.
-void become_upload_thread() {
-    constexpr int kUploadNiceness = 10;
-    set_thread_name("upload");
-    const auto thread = static_cast<id_t>(::gettid());
-    ::setpriority(PRIO_PROCESS, thread,
-                  std::max(kUploadNiceness, ::getpriority(PRIO_PROCESS, thread)));
-}
-
-void pause_start(std::uint64_t duration_ms) {
-    net::AsioLoop loop;
-    loop.after_ms(duration_ms, [&] { loop.stop(); });
-    loop.run();
 }
 
 std::string endpoint_suffix(const Config& config) {
@@ -67,41 +35,36 @@ std::string endpoint_suffix(const Config& config) {
     return endpoint.empty() || config.object_store.starts_with("file:") ? "" : " at " + endpoint;
 }
 
-broker::RestoreRequest restore_request(const Config& config, std::uint64_t owner) {
-    broker::RestoreRequest request{.owner = owner, .wall_ms = system_clock().wall_ms()};
+broker::RestoreRequest restore_request(const Config& config, Platform& platform,
+                                       std::uint64_t owner) {
+    broker::RestoreRequest request{.owner = owner, .wall_ms = platform.clock().wall_ms()};
     if (const auto name = broker::parse_remote_name(config.restore_checkpoint))
         request.checkpoint = name->id;
-    if (!config.restore_over_running_cluster) request.pause = pause_start;
+    if (!config.restore_over_running_cluster) request.pause = pause_start(platform);
     return request;
 }
 
 }  // namespace
 
 Result<std::unique_ptr<ObjectStoreHost>> ObjectStoreHost::open(const Config& config,
+                                                               Platform& platform,
                                                                const ObjectStoreMemory& memory) {
-    auto store = open_store(config);
+    auto store = platform.open_object_store(config);
     if (!store) return store.error();
-    return std::make_unique<ObjectStoreHost>(config, memory, *std::move(store));
+    return std::make_unique<ObjectStoreHost>(config, platform, memory, *std::move(store));
 }
 
-ObjectStoreHost::ObjectStoreHost(const Config& config, const ObjectStoreMemory& memory,
-                                 std::unique_ptr<objectstore::ObjectStore> store)
-    : store_(std::move(store)),
-      downloads_(kDownloadThreads),
-      uploads_(memory.parallel_uploads + kFurtherUploadThreads) {
+ObjectStoreHost::ObjectStoreHost(const Config& config, Platform& platform,
+                                 const ObjectStoreMemory& memory,
+                                 std::shared_ptr<objectstore::ObjectStore> store)
+    : platform_(platform),
+      store_(std::move(store)),
+      downloads_(platform.start_workers(WorkerKind::kDownload, kDownloadThreads)),
+      uploads_(platform.start_workers(WorkerKind::kUpload,
+                                      memory.parallel_uploads + kFurtherUploadThreads)) {
     broker::RemoteOptions options;
-    options.run_download = [this](std::function<void()> work) {
-        downloads_.run([work = std::move(work)] {
-            set_thread_name("download");
-            work();
-        });
-    };
-    options.run_upload = [this](std::function<void()> work) {
-        uploads_.run([work = std::move(work)] {
-            become_upload_thread();
-            work();
-        });
-    };
+    options.run_download = [this](std::function<void()> job) { downloads_->run(std::move(job)); };
+    options.run_upload = [this](std::function<void()> job) { uploads_->run(std::move(job)); };
     options.object_bytes = memory.object_bytes;
     options.parallel_uploads = memory.parallel_uploads;
     options.check_interval_ms =
@@ -113,6 +76,7 @@ ObjectStoreHost::ObjectStoreHost(const Config& config, const ObjectStoreMemory& 
                  options.checkpoint_interval_ms == 0 ? UINT64_MAX : options.checkpoint_interval_ms);
     options.is_read_only = config.object_store_read_only;
     options.location_suffix = endpoint_suffix(config);
+    platform.tuning().remote(options);
     context_ = std::make_shared<broker::RemoteContext>(*store_, std::move(options));
 }
 
@@ -122,13 +86,13 @@ Status ObjectStoreHost::restore(const Config& config, const member::MemberOption
         const auto file = member::read_member_file(*options.env, options.directory);
         if (!file) return file.error();
         const std::uint64_t owner = config.object_store_read_only ? 0 : (*file)->cluster;
-        auto restored = broker::restore_cluster(*store_, restore_request(config, owner));
+        auto restored = broker::restore_cluster(*store_, restore_request(config, platform_, owner));
         if (!restored)
             // The advice for corruption is about WALs, whereas the remedy here is a setting.
             return Error{restored.error().code == Errc::kCorruption ? Errc::kInvalidArgument
                                                                     : restored.error().code,
                          "cannot restore the cluster: " + restored.error().message};
-        const std::uint64_t now_ms = std::max(system_clock().wall_ms(), restored->checkpoint_ms);
+        const std::uint64_t now_ms = std::max(platform_.clock().wall_ms(), restored->checkpoint_ms);
         log(LogLevel::kInfo,
             fmt::format("restored {} partitions from checkpoint {}, which is {} s old; {}",
                         restored->metadata.topics.size(), broker::remote_name(restored->checkpoint),
@@ -140,18 +104,18 @@ Status ObjectStoreHost::restore(const Config& config, const member::MemberOption
     return member::make_first_member(options, make);
 }
 
-Result<std::string> check_object_store(const Config& config) {
+Result<std::string> check_object_store(const Config& config, Platform& platform) {
     if (config.object_store.empty()) return std::string();
-    const auto opened = open_store(config);
+    const auto opened = platform.open_object_store(config);
     if (!opened) return opened.error();
     objectstore::ObjectStore& store = **opened;
     const Result<std::uint32_t> generation = broker::last_generation(store);
     if (!generation) return generation.error();
     const bool may_join =
         !config.join.empty() || (!config.seeds.empty() && !config.restore_from_object_store);
-    const bool is_new = !may_join && is_unused(config, env::posix_env());
+    const bool is_new = !may_join && is_unused(config, platform.disk());
     if (is_new && config.restore_from_object_store) {
-        const auto drill = broker::restore_cluster(store, restore_request(config, 0));
+        const auto drill = broker::restore_cluster(store, restore_request(config, platform, 0));
         if (!drill) return drill.error();
         const auto missing = broker::missing_objects(store, drill->metadata);
         if (!missing) return missing.error();
@@ -171,10 +135,10 @@ Result<std::string> check_object_store(const Config& config) {
               "without join restores a cluster";
     if (config.object_store_read_only) return unchecked;
     Result<std::string> warning =
-        objectstore::probe(store, fmt::format("{:016x}", SystemRandom().next()));
+        objectstore::probe(store, fmt::format("{:016x}", platform.random().next()));
     if (warning && is_new && config.restore_from_object_store &&
         !config.restore_over_running_cluster) {
-        const Result<bool> is_running = broker::is_owner_running(store, pause_start);
+        const Result<bool> is_running = broker::is_owner_running(store, pause_start(platform));
         if (!is_running) return is_running.error();
         if (*is_running)
             return fmt::format(

@@ -13,6 +13,7 @@
 #include "walrus/cluster/member/member_file.h"
 #include "walrus/env/posix_env.h"
 #include "walrus/node/cluster/peer_options.h"
+#include "walrus/node/platform/system_platform.h"
 #include "walrus/node/seeds/stored_identity.h"
 
 namespace walrus::node {
@@ -21,8 +22,8 @@ namespace {
 // Finds mistakes that would otherwise remain hidden for as long as a seed is missing.
 Status check_before_waiting(ResolvedConfig resolved) {
     resolved.config.client_rules.clear();  // The check is stricter about ACLs than a start.
-    net::AsioLoop loop;
-    return Server::check(resolved, loop);
+    SystemPlatform platform;
+    return Server::check(resolved, platform);
 }
 
 // Runs the discovery on its own loop.  Fails with kClosed after a signal.
@@ -105,7 +106,7 @@ Status run_seed_registry(const Config& config, const std::function<void()>& on_r
     return {};
 }
 
-Result<std::unique_ptr<Server>> start_from_seeds(ResolvedConfig& resolved, net::AsioLoop& loop,
+Result<std::unique_ptr<Server>> start_from_seeds(ResolvedConfig& resolved, Platform& platform,
                                                  const ServerEvents& events,
                                                  const std::function<void()>& on_identity) {
     // In each lost race, another broker has joined, and a cluster has fewer brokers than this.
@@ -116,7 +117,7 @@ Result<std::unique_ptr<Server>> start_from_seeds(ResolvedConfig& resolved, net::
             return chosen.error();
         }
         on_identity();
-        auto server = Server::start(resolved, loop, events);
+        auto server = Server::start(resolved, platform, events);
         if (server || resolved.config.join.empty() || attempt == kMaxAttempts) return server;
         const bool is_taken =
             server.error().code == Errc::kAlreadyExists && !resolved.has_fixed_id();

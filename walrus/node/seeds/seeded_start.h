@@ -13,7 +13,7 @@ namespace walrus::node {
 // the seeds without a deadline, and reports the reason through `events.troubled`.  It sets node_id
 // and join in `resolved`, and then calls `on_identity`.  Returns null if SIGTERM or SIGINT ends the
 // wait.  The errors are those of Server::start().
-Result<std::unique_ptr<Server>> start_from_seeds(ResolvedConfig& resolved, net::AsioLoop& loop,
+Result<std::unique_ptr<Server>> start_from_seeds(ResolvedConfig& resolved, Platform& platform,
                                                  const ServerEvents& events,
                                                  const std::function<void()>& on_identity);
 

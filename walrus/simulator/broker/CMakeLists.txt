@@ -1,13 +1,23 @@
+# Starts node::Server on simulated machines.
+add_library(walrus_sim_platform STATIC EXCLUDE_FROM_ALL
+  platform/peer_network.cc platform/process_loop.cc platform/sim_connection.cc
+  platform/sim_listener.cc platform/sim_platform.cc platform/uplink.cc sim_context.cc
+  broker_host.cc broker_cluster.cc client_connection.cc checkers/version_checker.cc)
+walrus_target(walrus_sim_platform COLD)
+target_link_libraries(walrus_sim_platform PUBLIC walrus::node walrus::testing fmt::fmt)
+
 add_library(walrus_broker_simulator STATIC EXCLUDE_FROM_ALL
-  broker_cluster.cc broker_host.cc broker_simulation.cc client_connection.cc fault_injector.cc
-  peer_network.cc process_loop.cc sim_context.cc checkers/version_checker.cc checked_partition.cc
-  compaction_workload.cc checkers/group_checker.cc group_member.cc group_workload.cc
-  partition_reader.cc partition_writer.cc checkers/record_checker.cc
+  checked_partition.cc compaction_workload.cc checkers/group_checker.cc group_member.cc
+  group_workload.cc partition_reader.cc partition_writer.cc checkers/record_checker.cc
   checkers/transaction_checker.cc transaction_workload.cc transactional_producer.cc
-  checkers/expiry_checker.cc expiry_workload.cc gray_failure.cc progress_workload.cc uplink.cc
-  checkers/bucket_checker.cc queue_workload.cc topic_operator.cc)
+  checkers/expiry_checker.cc expiry_workload.cc gray_failure.cc progress_workload.cc
+  checkers/bucket_checker.cc queue_workload.cc fetch_workload.cc text_workload.cc
+  operator/client_administration.cc operator/inspection.cc operator/routine.cc
+  broker_simulation.cc fault_injector.cc space_workload.cc checkers/health_checker.cc
+  checkers/topic_model.cc operator/admin_client.cc operator/topic_operator.cc
+  operator/topic_auditor.cc operator/cluster_operator.cc operator/disaster.cc)
 walrus_target(walrus_broker_simulator COLD)
-target_link_libraries(walrus_broker_simulator PUBLIC walrus::broker walrus::testing fmt::fmt)
+target_link_libraries(walrus_broker_simulator PUBLIC walrus_sim_platform walrus::recovery)
 
 walrus_test(walrus_sim_broker_test LABEL sim
             SOURCES deposed_coordinator_test.cc sim_broker_test.cc ../sim_shrink.cc
@@ -27,10 +37,22 @@ set(mutated_sources
 list(TRANSFORM mutated_sources PREPEND ${PROJECT_SOURCE_DIR}/walrus/broker/)
 set_source_files_properties(${mutated_sources} TARGET_DIRECTORY walrus_broker
                             PROPERTIES WALRUS_BATCH mutated)
+# The same holds for the simulator's part of base/defect.h.
+set(cluster_metadata_defective cluster/metadata/apply/apply_topic_records.cc)
+set(cluster_member_defective cluster/member/joining/voter_changes.cc)
+set(cluster_store_defective cluster/store/disk_budget.cc cluster/store/urgent_writes.cc)
+set(node_kafka_defective node/kafka/offset_requests.cc node/kafka/fetching/fetch_round.cc)
+foreach(module cluster_metadata cluster_member cluster_store node_kafka)
+  list(TRANSFORM ${module}_defective PREPEND ${PROJECT_SOURCE_DIR}/walrus/)
+  set_source_files_properties(${${module}_defective} TARGET_DIRECTORY walrus_${module}
+                              PROPERTIES WALRUS_BATCH mutated)
+  list(APPEND mutated_sources ${${module}_defective})
+endforeach()
 walrus_test(walrus_sim_broker_mutants_test LABEL sim SOURCES sim_broker_mutants_test.cc
             DEPS walrus_broker_simulator ${allocator})
 target_sources(walrus_sim_broker_mutants_test PRIVATE ${mutated_sources})
-target_compile_definitions(walrus_sim_broker_mutants_test PRIVATE WALRUS_BROKER_MUTANTS)
+target_compile_definitions(walrus_sim_broker_mutants_test
+                           PRIVATE WALRUS_BROKER_MUTANTS WALRUS_DEFECTS)
 
 # The known bugs of cluster/metadata/mutants.h that cost progress.  The linker prefers the objects
 # of walrus_cluster_mutants to those in the libraries.

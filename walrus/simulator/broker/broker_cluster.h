@@ -12,39 +12,69 @@
 namespace walrus::broker_sim {
 
 class BucketChecker;
+class CheckedPartition;
 
 class BrokerCluster {
 public:
     // Creates brokers 1 to `count`, which do not run yet.
     BrokerCluster(SimContext& context, std::size_t count, const BrokerSettings& settings,
                   BucketChecker* bucket = nullptr);
+    ~BrokerCluster();
 
     // Forms the cluster.  Returns false, with a violation, if the brokers do not become ready.
     bool form();
     // Creates a topic and waits for it.  Records a violation if that fails.
+    // A topic without a replication factor gets replicas().
     void create_topic(const broker::TopicSpec& spec);
+    // Adds a machine, whose broker joins through the present members at its first start.
+    BrokerHost& add_host();
+    // Returns true at most once, and only if the cluster must survive losing one disk for good.
+    bool claim_loss() { return std::exchange(tolerates_loss_, false); }
+    // Lets the metadata history start again, as it does after a recovery or a restore.
+    void forget_history();
+    // Ends the present generation of clients, which then send no further request.
+    void stop_clients() { ++generation_; }
+    std::uint32_t generation() const { return generation_; }
 
     SimContext& context() { return context_; }
     PeerNetwork& network() { return network_; }
-    VersionChecker& versions() { return versions_; }
+    VersionChecker& versions() { return *versions_; }
     BucketChecker* bucket() { return bucket_; }  // It is null without an object store.
+    std::vector<CheckedPartition*>& checked_partitions() { return checked_partitions_; }
     std::size_t size() const { return hosts_.size(); }
     BrokerHost& host(NodeId id) { return *hosts_.at(id - 1); }
-    BrokerHost& random_host() { return host(context_.between(1, size())); }
+    // Returns the brokers that have joined and have not retired.
+    std::vector<BrokerHost*> members();
+    BrokerHost& first_member() { return *members().front(); }
+    BrokerHost& random_host() { return *context_.pick(members()); }
+    const BrokerSettings& settings() const { return settings_; }
+    std::uint32_t replicas() const { return replicas_; }
+    // Requires a topic of create_topic().
+    const broker::TopicUuid& topic_id(const std::string& name) const { return topic_ids_.at(name); }
 
     // Returns the controller of the highest Raft term, or null if it is not running.  Clients have
     // no such knowledge.  Checkers need it, because a deposed coordinator may serve stale reads.
     BrokerHost* controller();
-    // Returns true if every broker runs, is registered and live, and votes.
+    std::uint64_t highest_term() const { return highest_term_; }
+    // Returns the last term in which the broker was the controller, or 0.
+    std::uint64_t last_term_of(NodeId broker) { return last_terms_[broker]; }
+    // Returns true if every member is ready and live, and enough of them vote.
     bool is_healthy();
 
 private:
     SimContext& context_;
     PeerNetwork network_;
-    VersionChecker versions_;
+    std::optional<VersionChecker> versions_{context_};
+    const BrokerSettings settings_;
     BucketChecker* const bucket_;
     std::vector<std::unique_ptr<BrokerHost>> hosts_;
     std::uint64_t highest_term_ = 0;  // Of any controller so far.
+    std::map<NodeId, std::uint64_t> last_terms_;
+    std::map<std::string, broker::TopicUuid> topic_ids_;
+    std::vector<CheckedPartition*> checked_partitions_;
+    const std::uint32_t replicas_;
+    bool tolerates_loss_ = replicas_ == 3;
+    std::uint32_t generation_ = 0;
 };
 
 }  // namespace walrus::broker_sim

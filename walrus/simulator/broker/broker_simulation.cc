@@ -3,14 +3,23 @@
 #include <memory>
 
 #include "walrus/base/log.h"
+#include "walrus/broker/remote/remote_context.h"
 #include "walrus/simulator/broker/checkers/bucket_checker.h"
+#include "walrus/simulator/broker/checkers/health_checker.h"
 #include "walrus/simulator/broker/compaction_workload.h"
 #include "walrus/simulator/broker/expiry_workload.h"
 #include "walrus/simulator/broker/fault_injector.h"
+#include "walrus/simulator/broker/fetch_workload.h"
 #include "walrus/simulator/broker/gray_failure.h"
 #include "walrus/simulator/broker/group_workload.h"
+#include "walrus/simulator/broker/operator/client_administration.h"
+#include "walrus/simulator/broker/operator/cluster_operator.h"
+#include "walrus/simulator/broker/operator/disaster.h"
+#include "walrus/simulator/broker/operator/inspection.h"
+#include "walrus/simulator/broker/operator/topic_operator.h"
 #include "walrus/simulator/broker/queue_workload.h"
-#include "walrus/simulator/broker/topic_operator.h"
+#include "walrus/simulator/broker/space_workload.h"
+#include "walrus/simulator/broker/text_workload.h"
 #include "walrus/simulator/broker/transaction_workload.h"
 
 namespace walrus::broker_sim {
@@ -25,51 +34,75 @@ constexpr std::uint64_t kRecoveryTimeoutMs = 60'000;
 // Files, snapshots and intervals are small, so that a short run crosses their boundaries.
 BrokerSettings settings_for(const SimulationOptions& options, SimContext& context) {
     BrokerSettings settings;
-    settings.member.ring_size_bytes = settings.member.log_file_bytes = 256 << 10;
-    settings.member.snapshot_entries = context.one_in(2) ? 40 : 400;
-    settings.member.monitor_ticks = 40;
-    if (options.seed / 4 % 2 == 1)
-        settings.member.rack = "rack-";  // Each broker appends 0, 1 or 2.
-    settings.is_sharded = options.is_sharded;
-    settings.long_stalls_until_ms = kFaultPeriodMs + 1'000;  // The cluster forms first.
-    // This is the default of walrusd.  The shorter timeout of the other runs causes more failovers.
-    if (options.gray_failure) settings.member.suspect_ticks = 30;
-    if (options.gray_failure) settings.long_stalls_until_ms = 0;
-    settings.member.send_window = {.min_bytes = context.one_in(2) ? 512U : 16'384U,
-                                   .max_bytes = 1 << 20};
-    if (options.first_cluster_version != 0)
-        settings.member.max_cluster_version = options.first_cluster_version;
-    settings.broker.compaction_interval_ms = 700;
-    // Up to three shards divide this memory.  With less, compaction would not finish in time.
-    if (context.one_in(4)) settings.broker.compaction_key_bytes = options.is_sharded ? 1200 : 400;
-    settings.groups.min_session_timeout_ms = kSessionTimeoutMs;
-    if (options.workload == WorkloadKind::kExpiry && !options.gray_failure)
-        ExpiryWorkload::configure(settings);
+    node::Config& config = settings.config;
+    config.loops = options.loops;
+    config.monitor_check_ms = 2'000;
+    config.retention_check_interval_ms = 700;
+    config.group_min_session_timeout_ms = kSessionTimeoutMs;
+    config.topic_defaults = {
+        {"walrus.replication.factor", std::to_string(std::min<std::size_t>(options.brokers, 3))}};
+    if (context.one_in(2)) config.rack = "rack-";  // Each broker appends 0, 1 or 2.
+    if (context.one_in(3)) config.memory_budget = node::kMinMemoryBudgetBytes;
+    if (options.workloads.contains(WorkloadKind::kSpace))
+        settings.machine.disk_bytes = SpaceWorkload::kDiskBytes;
+    else if (options.loops > 1 && !context.one_in(3))
+        config.extra_data_dirs = {std::string(kSecondDisk)};
+    settings.has_random_loops = options.loops > 1;
+    // The shorter timeout of the other runs causes more failovers.
+    if (options.gray_failure)
+        config.broker_session_timeout_ms = node::Config().broker_session_timeout_ms;
+    if (!options.gray_failure) settings.long_stalls_until_ms = kFaultPeriodMs + 1'000;
+    if (options.first_cluster_version != 0) settings.max_version = options.first_cluster_version;
+    const std::uint64_t small = context.random().next();  // Each bit shrinks one constant.
+    settings.machine.tuning.member = [small](member::MemberOptions& member) {
+        member.snapshot_entries = (small & 1) != 0 ? 40 : 400;
+        member.send_window = {.min_bytes = (small & 2) != 0 ? 512U : 16'384U, .max_bytes = 1 << 20};
+    };
+    settings.machine.tuning.broker = [small,
+                                      loops = options.loops](broker::ClusterBrokerOptions& broker) {
+        // The shards divide this memory.  With less, compaction would not finish in time.
+        if ((small & 12) == 12) broker.compaction_key_bytes = std::uint64_t{400} * loops;
+        if ((small & 16) != 0) broker.remote_cache_bytes = 4'096;
+        if ((small & 32) != 0) broker.tail_cache_bytes = 4'096;
+    };
+    if (options.workloads.contains(WorkloadKind::kExpiry)) ExpiryWorkload::configure(settings);
+    if (options.workloads.contains(WorkloadKind::kClientAdministration)) enable_security(settings);
     QueueWorkload::configure(settings);
     return settings;
 }
 
 void use_object_store(BrokerSettings& settings, BucketChecker& bucket, SimContext& context) {
-    settings.object_store = &bucket.store();
-    settings.remote = {.object_bytes = context.one_in(2) ? 2'048U : 65'536U,
-                       .check_interval_ms = 300,
-                       .checkpoint_interval_ms = context.between(300, 2'000),
-                       .checkpoints_kept = static_cast<std::uint32_t>(context.between(1, 3)),
-                       .cleanup_interval_ms = 400,
-                       .reservation_timeout_ms = context.one_in(4) ? 400U : 4'000U};
-    if (context.one_in(3)) settings.broker.remote_cache_bytes = 4'096;
-    if (settings.member.max_cluster_version < cluster::kClusterVersion6) return;
-    settings.broker.topic_defaults = {{"remote.storage.enable", "true"},
-                                      {"local.retention.ms", context.one_in(2) ? "0" : "2000"}};
+    node::Config& config = settings.config;
+    settings.machine.object_store = &bucket.store();
+    config.object_store_checkpoint_interval_ms = context.between(300, 2'000);
+    config.object_store_checkpoints_kept = static_cast<std::uint32_t>(context.between(1, 3));
+    settings.machine.tuning.remote = [small =
+                                          context.random().next()](broker::RemoteOptions& remote) {
+        remote.object_bytes = (small & 1) != 0 ? 2'048 : 65'536;
+        remote.check_interval_ms = 300;
+        remote.cleanup_interval_ms = 400;
+        remote.reservation_timeout_ms = (small & 6) == 6 ? 400 : 4'000;
+    };
+    if (settings.max_version < cluster::kClusterVersion6) return;
+    config.topic_defaults.push_back({"remote.storage.enable", "true"});
+    config.topic_defaults.push_back({"local.retention.ms", context.one_in(2) ? "0" : "1000"});
 }
 
 std::unique_ptr<Workload> start_workload(WorkloadKind kind, BrokerCluster& cluster) {
+    using enum WorkloadKind;
     switch (kind) {
-        case WorkloadKind::kTransactions: return std::make_unique<TransactionWorkload>(cluster);
-        case WorkloadKind::kGroups: return std::make_unique<GroupWorkload>(cluster);
-        case WorkloadKind::kCompaction: return std::make_unique<CompactionWorkload>(cluster);
-        case WorkloadKind::kExpiry: return std::make_unique<ExpiryWorkload>(cluster);
-        case WorkloadKind::kQueue: return std::make_unique<QueueWorkload>(cluster);
+        case kSpace: return std::make_unique<SpaceWorkload>(cluster);
+        case kTransactions: return std::make_unique<TransactionWorkload>(cluster);
+        case kGroups: return std::make_unique<GroupWorkload>(cluster);
+        case kCompaction: return std::make_unique<CompactionWorkload>(cluster);
+        case kExpiry: return std::make_unique<ExpiryWorkload>(cluster);
+        case kQueue: return std::make_unique<QueueWorkload>(cluster);
+        case kFetches: return std::make_unique<FetchWorkload>(cluster);
+        case kText: return std::make_unique<TextWorkload>(cluster);
+        case kClientAdministration: return start_client_administration(cluster);
+        case kInspection: return std::make_unique<Routine>(cluster, plan_inspection);
+        case kTopicOperator: return std::make_unique<TopicOperator>(cluster, "managed");
+        case kClusterOperator: return std::make_unique<ClusterOperator>(cluster, kFaultPeriodMs);
     }
     return nullptr;
 }
@@ -85,59 +118,115 @@ void await_progress(SimContext& context, const std::function<std::string()>& ste
         context.fail("no-progress", "{} ms after the last fault, {}", kRecoveryTimeoutMs, missing);
 }
 
-// Returns true if every shard has the same metadata of its partitions as the main loop.
-bool shards_are_current(BrokerHost& host) {
-    for (const auto& [id, partition] : host.member().state().data().topics) {
-        const cluster::Topic* const known = host.shard_of(partition.name)->state().topic(id);
-        if (known == nullptr) return false;
-        cluster::Topic completed = *known;
-        completed.cursors = partition.cursors;
-        if (completed != partition) return false;
-    }
-    return true;
+void run_with_gray_failure(GrayFailure failure, BrokerCluster& cluster) {
+    ProgressWorkload clients(cluster);
+    run_gray_failure(failure, cluster, clients);
+    await_progress(cluster.context(), [&] { return clients.finish(); });
+    await_progress(cluster.context(), [&] {
+        return cluster.is_healthy() ? check_health(cluster) : "a broker is not live";
+    });
 }
 
-// Returns "" once all brokers have applied the same commands, and checks that their states agree.
-std::string compare_states(BrokerCluster& cluster) {
-    const cluster::ClusterState& first = cluster.host(1).member().state();
-    for (NodeId id = 2; id <= cluster.size(); ++id)
-        if (cluster.host(id).member().state().applied_index() != first.applied_index())
-            return "the brokers have not applied the same metadata";
-    for (NodeId id = 2; id <= cluster.size(); ++id)
-        if (cluster.host(id).member().state().state_hash() != first.state_hash())
-            cluster.context().fail("history-hash", "the states of brokers 1 and {} differ", id);
-    for (NodeId id = 1; id <= cluster.size(); ++id)
-        if (!shards_are_current(cluster.host(id)))
-            return "a shard has other metadata than its broker";
-    return "";
+// Returns the number of planned faults.
+std::uint32_t run_with_random_faults(const SimulationOptions& options, BrokerCluster& cluster) {
+    SimContext& context = cluster.context();
+    BucketChecker* const bucket = cluster.bucket();
+    std::map<WorkloadKind, std::unique_ptr<Workload>> workloads;
+    for (const WorkloadKind kind : options.workloads)
+        workloads[kind] = start_workload(kind, cluster);
+    FaultInjector faults(cluster, {.seed = options.seed,
+                                   .duration_ms = kFaultPeriodMs,
+                                   .mean_interval_ms = options.mean_fault_interval_ms,
+                                   .oldest_version = cluster.settings().max_version,
+                                   .only = options.only_faults});
+    context.run_until([] { return false; }, kFaultPeriodMs);
+    if (bucket != nullptr) bucket->end_faults();
+
+    // An operation can take effect late, so the repair continues during all later checks.
+    const auto await_while_healthy = [&](const std::function<std::string()>& step) {
+        await_progress(context, [&] {
+            std::string missing = faults.repair();
+            for (const WorkloadKind kind : {WorkloadKind::kClusterOperator, WorkloadKind::kSpace})
+                if (std::string more = workloads.contains(kind) ? workloads[kind]->finish() : "";
+                    !more.empty())
+                    missing = std::move(more);
+            return missing.empty() ? step() : missing;
+        });
+    };
+    await_while_healthy([] { return ""; });
+    context.trace("the cluster is healthy again");
+    std::set<WorkloadKind> unfinished = options.workloads;
+    await_while_healthy([&] {
+        std::string missing;
+        std::erase_if(unfinished, [&](WorkloadKind kind) {
+            const std::string more = workloads[kind]->finish();
+            if (missing.empty()) missing = more;
+            return more.empty();
+        });
+        return missing;
+    });
+    cluster.stop_clients();
+    if (bucket != nullptr) await_while_healthy([&] { return bucket->check_checkpoints(cluster); });
+    await_while_healthy([&] { return check_health(cluster); });
+    std::optional<Disaster> disaster;
+    if (options.ends_in_disaster && !context.violation()) {
+        disaster.emplace(cluster);
+        await_progress(context, [&] { return disaster->finish(); });
+        cluster.stop_clients();
+    }
+    if (bucket != nullptr) await_progress(context, [&] { return bucket->finish(cluster); });
+    return faults.planned();
 }
 
 }  // namespace
 
 SimulationOptions options_for_seed(std::uint64_t seed) {
+    using enum WorkloadKind;
     SeededRandom random(seed ^ 0x6f7074696f6e73);
     SimulationOptions options{.seed = seed};
-    options.workload = static_cast<WorkloadKind>(seed % 4);
-    if (random.chance(1, 8)) options.brokers = 5;
-    if (random.chance(1, 3))
+    if (random.chance(1, 2)) options.loops = static_cast<std::uint32_t>(2 + random.below(3));
+    if (random.chance(1, 6)) {
+        options.gray_failure = static_cast<GrayFailure>(random.below(kGrayFailureNames.size()));
+        if (random.chance(1, 3)) options.brokers = 5;
+        return options;
+    }
+    if (random.chance(1, 3)) options.brokers = 1 + random.below(7);
+    options.mean_fault_interval_ms = 600 + random.below(1'400);
+    std::set<WorkloadKind>& workloads = options.workloads;
+    if (random.chance(1, 5))
         options.first_cluster_version =
             static_cast<std::uint32_t>(1 + random.below(cluster::kMaxClusterVersion - 1));
-    options.mean_fault_interval_ms = 600 + random.below(1'400);
-    options.is_sharded = random.chance(1, 2);
-    if (random.chance(1, 3)) {
-        options.gray_failure = static_cast<GrayFailure>(random.below(kGrayFailureNames.size()));
-        options.first_cluster_version = 0;
-        if (random.chance(1, 4)) options.brokers = 5;
+    // The short retentions of the expiry workload would break the clients of the other workloads.
+    if (random.chance(1, 10)) workloads = {kExpiry};
+    while (workloads.empty())
+        for (const WorkloadKind kind :
+             {kTransactions, kGroups, kCompaction, kQueue, kFetches, kText, kClientAdministration})
+            if (random.chance(1, 4) && (options.first_cluster_version == 0 ||
+                                        (kind != kQueue && kind != kClientAdministration)))
+                workloads.insert(kind);
+    for (const WorkloadKind kind : {kInspection, kTopicOperator, kClusterOperator})
+        if (random.chance(1, 2)) workloads.insert(kind);
+    if (options.first_cluster_version == 0 && random.chance(1, 10)) {
+        workloads.insert(kSpace);
+        options.brokers = std::array<std::size_t, 4>{1, 3, 4, 4}.at(random.below(4));
+    } else if (!workloads.contains(kExpiry)) {
+        options.has_object_store = random.chance(1, 4);
+        options.ends_in_disaster = random.chance(1, 3);
     }
-    const bool writes_records = options.workload == WorkloadKind::kTransactions ||
-                                options.workload == WorkloadKind::kCompaction;
-    options.has_object_store = writes_records && !options.gray_failure && random.chance(1, 2);
-    if (!writes_records && seed / 4 % 3 == 1) {
-        options.workload = WorkloadKind::kQueue;
-        options.first_cluster_version = 0;
-    }
-    options.has_topic_operator = random.chance(1, 3);
     return options;
+}
+
+std::string describe(const SimulationOptions& options) {
+    std::string text = fmt::format("{} brokers, {} loops", options.brokers, options.loops);
+    if (options.gray_failure)
+        text.append(", ").append(
+            kGrayFailureNames.at(static_cast<std::size_t>(*options.gray_failure)));
+    for (const WorkloadKind kind : options.workloads)
+        text.append(", ").append(kWorkloadNames.at(static_cast<std::size_t>(kind)));
+    if (options.has_object_store) text += ", object store";
+    if (options.first_cluster_version != 0)
+        text += fmt::format(", from cluster version {}", options.first_cluster_version);
+    return text;
 }
 
 SimulationResult simulate(const SimulationOptions& options) {
@@ -149,36 +238,12 @@ SimulationResult simulate(const SimulationOptions& options) {
     std::optional<BucketChecker> bucket;
     if (options.has_object_store) use_object_store(settings, bucket.emplace(context), context);
     SimulationResult result;
-    std::unique_ptr<Workload> workload;  // Brokers complete its requests when they are destroyed.
-    std::optional<TopicOperator> topic_operator;
     BrokerCluster cluster(context, options.brokers, settings, bucket ? &*bucket : nullptr);
     const bool is_formed = cluster.form();
-    if (is_formed && options.gray_failure) {
-        auto clients = std::make_unique<ProgressWorkload>(cluster);
-        run_gray_failure(*options.gray_failure, cluster, *clients);
-        workload = std::move(clients);
-        await_progress(context, [&] { return workload->finish(); });
-        await_progress(context, [&] {
-            return cluster.is_healthy() ? compare_states(cluster) : "a broker is not live";
-        });
-    } else if (is_formed) {
-        workload = start_workload(options.workload, cluster);
-        if (options.has_topic_operator && !bucket) topic_operator.emplace(cluster);
-        FaultInjector faults(cluster, {.seed = options.seed,
-                                       .duration_ms = kFaultPeriodMs,
-                                       .mean_interval_ms = options.mean_fault_interval_ms,
-                                       .oldest_version = settings.member.max_cluster_version,
-                                       .only = options.only_faults});
-        result.planned_faults = faults.planned();
-        context.run_until([] { return false; }, kFaultPeriodMs);
-        if (bucket) bucket->end_faults();
-        await_progress(context, [&] { return faults.repair(); });
-        context.trace("the cluster is healthy again");
-        if (topic_operator) await_progress(context, [&] { return topic_operator->finish(); });
-        await_progress(context, [&] { return workload->finish(); });
-        await_progress(context, [&] { return compare_states(cluster); });
-        if (bucket) await_progress(context, [&] { return bucket->finish(cluster); });
-    }
+    if (is_formed && options.gray_failure)
+        run_with_gray_failure(*options.gray_failure, cluster);
+    else if (is_formed)
+        result.planned_faults = run_with_random_faults(options, cluster);
     if (options.traces) set_log_sink({});
     result.violation = context.violation();
     result.simulated_ms = context.now_ms();

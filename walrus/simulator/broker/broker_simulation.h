@@ -1,4 +1,4 @@
-// Runs a cluster of real brokers under one workload and random faults, in virtual time.
+// Runs a cluster of real brokers under workloads, operations and random faults, in virtual time.
 //
 // The same options produce the same run.  README.md lists the workloads and their invariants.
 #pragma once
@@ -6,6 +6,7 @@
 #include <array>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,10 +15,26 @@
 
 namespace walrus::broker_sim {
 
-enum class WorkloadKind : std::uint8_t { kTransactions, kGroups, kCompaction, kExpiry, kQueue };
-// In the order of WorkloadKind.
-inline constexpr std::array<std::string_view, 5> kWorkloadNames = {"transactions", "groups",
-                                                                   "compaction", "expiry", "queue"};
+enum class WorkloadKind : std::uint8_t {
+    kSpace,
+    kTransactions,
+    kGroups,
+    kCompaction,
+    kExpiry,
+    kQueue,
+    kFetches,
+    kText,
+    kClientAdministration,
+    kInspection,
+    kTopicOperator,
+    kClusterOperator
+};
+// In the order of WorkloadKind, which is also the order in which they start.
+inline constexpr std::array<std::string_view, 12> kWorkloadNames = {
+    "space",      "transactions",   "groups",
+    "compaction", "expiry",         "queue",
+    "fetches",    "text",           "client administration",
+    "inspection", "topic operator", "cluster operator"};
 
 enum class GrayFailure : std::uint8_t {
     kHungDisk,
@@ -33,14 +50,13 @@ inline constexpr std::array<std::string_view, 5> kGrayFailureNames = {
 
 struct SimulationOptions {
     std::uint64_t seed = 0;
-    WorkloadKind workload = WorkloadKind::kTransactions;
-    // If set, this one failure and a ProgressWorkload replace the random faults and `workload`.
+    std::set<WorkloadKind> workloads = {};
+    // If set, this one failure and a ProgressWorkload replace the random faults and `workloads`.
     std::optional<GrayFailure> gray_failure = {};
     std::size_t brokers = 3;
-    bool is_sharded = false;  // Each broker has three event loops and up to three further shards.
-    // The brokers share a bucket.  It needs a workload of transactions or of compaction.
+    std::uint32_t loops = 1;
     bool has_object_store = false;
-    bool has_topic_operator = false;  // A TopicOperator works beside the workload.
+    bool ends_in_disaster = false;
     // The build with which all brokers start.  If it is not the newest, they are upgraded and
     // rolled back during the run.  0 stands for the newest build.
     std::uint32_t first_cluster_version = 0;
@@ -59,8 +75,10 @@ struct SimulationResult {
     EventCounts counts = {};
 };
 
-// Derives the workload, the size of the cluster, its first version and the fault rate from `seed`.
+// Derives the workloads, the size of the cluster, its first version and the fault rate from `seed`.
 SimulationOptions options_for_seed(std::uint64_t seed);
+
+std::string describe(const SimulationOptions& options);
 
 SimulationResult simulate(const SimulationOptions& options);
 

@@ -18,10 +18,11 @@ CheckedPartition::CheckedPartition(BrokerCluster& cluster, broker::TopicPartitio
       follower_(cluster, partition_, 80, [this](const auto& range) { checker_.check(range); }),
       scanner_(cluster, partition_, 400, [this](const auto& range) { checker_.check(range); }) {
     init_producer_id(context_, any_broker_, [this](std::int64_t id) {
-        writer_.set_producer(id, 0, false);
+        writer_.set_producer(id, 0);
         write();
     });
     rescan();
+    cluster.checked_partitions().push_back(this);
     if (cluster.bucket() != nullptr) cluster.bucket()->watch(partition_, checker_);
 }
 
@@ -54,7 +55,7 @@ void CheckedPartition::write() {
     for (; batches > 0 && writer_.queued() < kMaxQueued; --batches) {
         std::vector<SimRecord> records(context_.between(1, 3));
         for (SimRecord& record : records) record = options_.next_record();
-        checker_.write(writer_, std::move(records), nullptr, [](const broker::AppendResult&) {});
+        checker_.write(writer_, std::move(records), nullptr, [](const ProduceResult&) {});
     }
     context_.after_ms(context_.between(1, 2 * options_.write_interval_ms), [this] { write(); });
 }

@@ -3,80 +3,112 @@
 namespace walrus::broker_sim {
 namespace {
 
-constexpr std::uint64_t kClientLatencyMs = 1;
 constexpr std::uint64_t kReconnectBackoffMs = 60;
-
-// Calls `close` if the broker is fenced while the request is still `pending`.
-void close_when_fenced(SimContext& context, const BrokerHost& host,
-                       const std::shared_ptr<std::function<void(bool)>>& pending,
-                       const std::function<void()>& close) {
-    constexpr std::uint64_t kFencePollMs = 100;
-    context.after_ms(kFencePollMs, [&context, &host, pending, close] {
-        if (!*pending) return;
-        if (host.is_running() && !host.serves_clients()) return close();
-        close_when_fenced(context, host, pending, close);
-    });
-}
+constexpr std::uint64_t kDiscoveryTimeoutMs = 400;
 
 }  // namespace
 
-bool ClientConnection::should_retry(ErrorCode error) {
-    if (error == ErrorCode::kCoordinatorLoadInProgress ||
-        error == ErrorCode::kConcurrentTransactions)
-        return true;
-    if (error != ErrorCode::kNotCoordinator && error != ErrorCode::kCoordinatorNotAvailable &&
-        error != ErrorCode::kRequestTimedOut)
-        return false;
+std::int16_t ClientConnection::version_of(wire::ApiKey key, const SendOptions& options) const {
+    const wire::Api& api = wire::api_of(key);
+    const std::int16_t newest = std::min(options.max_version, api.max_version);
+    if (version_seed_ % 2 == 0) return newest;
+    const int versions = newest - std::max(options.min_version, api.min_version) + 1;
+    const auto age = SeededRandom(version_seed_ + static_cast<std::uint64_t>(key))
+                         .below(static_cast<std::uint64_t>(versions));
+    return static_cast<std::int16_t>(newest - static_cast<int>(age));
+}
+
+wire::RequestId ClientConnection::next_id(wire::ApiKey key, const SendOptions& options) {
+    return {version_of(key, options), ++last_correlation_id_, "simulated"};
+}
+
+void ClientConnection::note_response(wire::ApiKey key, std::int16_t version, ErrorCode error) {
+    const std::string_view api = wire::api_of(key).name;
+    if (error == ErrorCode::kNone) return context_.count(api);
+    context_.trace("{} v{} at broker {} {}: {}", api, version, broker_,
+                   partition_ ? partition_->topic : "", wire::error_name(error));
+    if (error == ErrorCode::kUnknownServerError)
+        context_.fail("unexpected-error", "{} failed with UNKNOWN_SERVER_ERROR", api);
+}
+
+void ClientConnection::disconnect() {
+    if (link_ != nullptr) std::exchange(link_, nullptr)->close();
+}
+
+void ClientConnection::connect(NodeId broker) {
+    if (broker == broker_ && link_ != nullptr && link_->is_open()) return;
     disconnect();
+    broker_ = broker;
+    BrokerHost& host = cluster_.host(broker);
+    link_ = host.platform().connect(*host.config().kafka_port, any_ ? any_->certified_name : "");
+}
+
+bool ClientConnection::should_retry(ErrorCode error) {
+    if (!is_retriable(error) && !is_unknown_topic(error)) return false;
+    if (error != ErrorCode::kCoordinatorLoadInProgress &&
+        error != ErrorCode::kConcurrentTransactions)
+        disconnect();
     return true;
 }
 
-void ClientConnection::send(Serve serve, std::function<void(bool)> done, std::uint64_t timeout_ms) {
-    SimContext& context = cluster_.context();
-    const auto pending = std::make_shared<std::function<void(bool)>>(std::move(done));
-    const auto finish = [this, pending](bool has_response) {
-        if (!*pending) return;
-        if (!has_response) disconnect();
-        std::exchange(*pending, nullptr)(has_response);
-    };
-    if (broker_ == cluster::kNobody) discover();
-    if (broker_ == cluster::kNobody || !cluster_.host(broker_).serves_clients())
-        return context.after_ms(kReconnectBackoffMs, [finish] { finish(false); });
-    context.after_ms(timeout_ms, [finish] { finish(false); });
-    if (loses_message()) return;
+bool ClientConnection::has_reached_controller(std::uint64_t term) {
+    const BrokerHost* const controller = cluster_.controller();
+    return controller != nullptr && controller->id() == broker_ && cluster_.highest_term() == term;
+}
 
-    BrokerHost& host = cluster_.host(broker_);
-    const std::uint64_t incarnation = host.incarnation();
-    close_when_fenced(context, host, pending, [finish] { finish(false); });
-    auto respond = [this, &host, incarnation, finish] {
-        // A process that ends closes its connections instead of responding.
-        const bool is_connected = host.incarnation() == incarnation;
-        if (is_connected && loses_message()) return;
-        cluster_.context().after_ms(kClientLatencyMs,
-                                    [finish, is_connected] { finish(is_connected); });
-    };
-    context.after_ms(kClientLatencyMs, [&host, incarnation, finish, serve = std::move(serve),
-                                        respond = std::move(respond)] {
-        if (host.incarnation() != incarnation) return finish(false);
-        host.loop().post([&host, serve, respond] { serve(host, respond); });
-    });
+void ClientConnection::enqueue(Outgoing request) {
+    if (generation_ != cluster_.generation()) return;
+    if (waiting_.empty() && link_ != nullptr && link_->is_open())
+        return link_->request(request.frame, request.timeout_ms, std::move(request.done));
+    waiting_.push_back(std::move(request));
+    if (waiting_.size() == 1) discover();
 }
 
 void ClientConnection::discover() {
-    BrokerHost& asked = cluster_.random_host();
-    if (!asked.serves_clients() || asked.loop().is_paused()) return;
-    if (!partition_) {
-        broker_ = asked.member().controller();
-        return;
-    }
-    const broker::PartitionView* known =
-        asked.broker().find(partition_->topic, partition_->partition);
-    const broker::BrokerId leader = known == nullptr ? -1 : known->info().leader;
-    if (leader > 0) broker_ = static_cast<NodeId>(leader);
+    const NodeId asked = cluster_.random_host().id();
+    if (any_) return flush(static_cast<std::int32_t>(asked));
+    connect(asked);
+    if (link_ == nullptr) return flush(-1);
+    const auto ask = [this]<class Request>(const Request& request, std::int16_t min_version,
+                                           auto broker_in) {
+        const wire::RequestId id = next_id(Request::kKey, {min_version});
+        link_->request(wire::encode_request(id, request), kDiscoveryTimeoutMs,
+                       decoder<Request>(id, [this, broker_in](ErrorCode, const auto& response) {
+                           flush(broker_in(response));
+                       }));
+    };
+    if (!partition_)
+        return ask(wire::FindCoordinatorRequest{.key = "any", .keys = {"any"}}, 0,
+                   [](const wire::FindCoordinatorResponse& response) {
+                       return response.coordinators.empty() ? response.node_id
+                                                            : response.coordinators[0].node_id;
+                   });
+    // Earlier versions cannot forbid the creation of the topic.
+    ask(wire::MetadataRequest{std::vector{wire::MetadataTopic{partition_->topic}}, false}, 4,
+        [this](const wire::MetadataResponse& response) {
+            for (const wire::MetadataTopicResponse& topic : response.topics)
+                for (const wire::MetadataPartition& each : topic.partitions)
+                    if (each.index == partition_->partition) return each.leader_id;
+            return -1;
+        });
 }
 
-bool ClientConnection::loses_message() {
-    return cluster_.network().has_bad_weather() && cluster_.context().one_in(20);
+void ClientConnection::flush(std::int32_t broker) {
+    broker > 0 ? connect(static_cast<NodeId>(broker)) : disconnect();
+    for (Outgoing& request : std::exchange(waiting_, {})) {
+        if (link_ != nullptr)
+            link_->request(request.frame, request.timeout_ms, std::move(request.done));
+        else
+            context_.after_ms(kReconnectBackoffMs,
+                              [done = std::move(request.done)] { done(std::nullopt); });
+    }
+}
+
+wire::OffsetCommitRequest commit_request(const BrokerCluster& cluster, const std::string& group,
+                                         const std::string& topic, std::int64_t offset) {
+    return {.group_id = group,
+            .generation_id = -1,
+            .topics = {{topic, {{0, offset}}, cluster.topic_id(topic)}}};
 }
 
 }  // namespace walrus::broker_sim

@@ -1,4 +1,4 @@
-// ClientConnection: how a simulated client sends requests to a coordinator or a partition leader.
+// ClientConnection: how a simulated client finds its broker and sends Kafka requests to it.
 #pragma once
 
 #include <functional>
@@ -7,19 +7,31 @@
 #include <utility>
 
 #include "walrus/simulator/broker/broker_cluster.h"
+#include "walrus/simulator/broker/kafka_messages.h"
 
 namespace walrus::broker_sim {
 
-using broker::ErrorCode;
-
 inline constexpr std::uint64_t kRequestTimeoutMs = 1'200;
 
-template <class Response>
-using Respond = std::function<void(Response)>;
+// Receives the first error of a response, and the response, whose views last until it returns.  If
+// the connection has failed, the error is REQUEST_TIMED_OUT and the response is empty.
+template <class Request>
+using OnResponse = std::function<void(ErrorCode, const ResponseOf<Request>&)>;
 
-// Like a Kafka client, the connection keeps its broker until a request fails, and then asks any
-// broker for the right one.  It can therefore talk to a deposed coordinator or leader.  Requests
-// arrive in order.  Network partitions do not affect clients, but message loss does.
+struct SendOptions {
+    std::int16_t min_version = 0;
+    std::int16_t max_version = INT16_MAX;
+    std::uint64_t timeout_ms = kRequestTimeoutMs;
+};
+
+struct AnyBroker {
+    std::string certified_name = {};
+};
+
+// Like a Kafka client, it keeps its broker until a request fails, and then asks any broker for the
+// right one.  It can therefore talk to a deposed coordinator or leader.  Network partitions do not
+// affect clients, but message loss does.  Half of the clients use the newest version of each API,
+// and the others draw theirs.  It must not move or be destroyed while a request is pending.
 class ClientConnection {
 public:
     // Connects to the coordinator of groups and transactions.
@@ -27,48 +39,94 @@ public:
     // Connects to the leader of a partition.
     ClientConnection(BrokerCluster& cluster, broker::TopicPartition partition)
         : cluster_(cluster), partition_(std::move(partition)) {}
+    ClientConnection(BrokerCluster& cluster, AnyBroker any)
+        : cluster_(cluster), any_(std::move(any)) {}
 
-    // Runs `serve` on the broker's loop, and delivers its response to `done`.  `done` is called
-    // once, never before this returns.  It receives nothing if the connection fails or the request
-    // times out.  The request may still take effect after that.
-    template <class Response>
-    void request(std::function<void(BrokerHost&, const Respond<Response>&)> serve,
-                 std::function<void(std::optional<Response>)> done,
-                 std::uint64_t timeout_ms = kRequestTimeoutMs) {
-        const auto response = std::make_shared<std::optional<Response>>();
-        send(
-            [serve = std::move(serve), response](BrokerHost& host,
-                                                 const std::function<void()>& respond) {
-                serve(host, [response, respond](Response value) {
-                    *response = std::move(value);
-                    respond();
-                });
-            },
-            [done = std::move(done), response](bool has_response) {
-                done(has_response ? std::move(*response) : std::nullopt);
-            },
-            timeout_ms);
+    // `done` is called once, never before this returns.
+    template <class Request>
+    void send(const Request& request, const SendOptions& options, OnResponse<Request> done) {
+        const wire::RequestId id = next_id(Request::kKey, options);
+        enqueue({wire::encode_request(id, request), options.timeout_ms,
+                 decoder<Request>(id, std::move(done))});
     }
+    // Returns the version in which this client sends such a request.
+    std::int16_t version_of(wire::ApiKey key, const SendOptions& options) const;
 
-    // Makes the next request look for its broker again.
-    void disconnect() { broker_ = cluster::kNobody; }
-    // Sends the next requests to this broker.
-    void connect(NodeId broker) { broker_ = broker; }
-    // Returns true, and disconnects, if the request should be sent again after this error.
+    // Fails the requests in flight, and makes the next request look for its broker again.
+    void disconnect();
+    // Sends the next requests to this broker, if it accepts the connection.
+    void connect(NodeId broker);
+    // Returns true if the request should be sent again, and disconnects if the error suggests it.
     bool should_retry(ErrorCode error);
+    // Returns false once either end has begun to close the connection.  It is for checkers.
+    bool is_served() const {
+        return link_ != nullptr && link_->is_open() && !link_->has_input_ended();
+    }
+    NodeId broker() const { return broker_; }  // The broker of the latest connection.
+    // Returns true if that broker has been the only controller since `term` was the highest.
+    bool has_reached_controller(std::uint64_t term);
 
 private:
-    using Serve = std::function<void(BrokerHost&, const std::function<void()>& respond)>;
+    struct Outgoing {
+        std::string frame;
+        std::uint64_t timeout_ms = 0;
+        SimConnection::OnResponse done;
+    };
 
-    void send(Serve serve, std::function<void(bool has_response)> done, std::uint64_t timeout_ms);
-    // Asks a random broker for the coordinator or the leader.
+    template <class Request>
+    SimConnection::OnResponse decoder(const wire::RequestId& id, OnResponse<Request> done) {
+        return [this, id, done = std::move(done)](std::optional<Bytes> frame) {
+            if (!frame) return done(ErrorCode::kRequestTimedOut, {});
+            const auto response = wire::decode_response<ResponseOf<Request>>(*frame, id);
+            if (!response)
+                return context_.fail("malformed-response", "{}", response.error().message);
+            const ErrorCode error = first_error(*response);
+            note_response(Request::kKey, id.version, error);
+            done(error, *response);
+        };
+    }
+    wire::RequestId next_id(wire::ApiKey key, const SendOptions& options);
+    // Counts and traces a response.
+    void note_response(wire::ApiKey key, std::int16_t version, ErrorCode error);
+    void enqueue(Outgoing request);
+    // Asks a random broker for the coordinator or the leader, and then calls flush().
     void discover();
-    // Returns true if bad weather loses the next request or response.
-    bool loses_message();
+    // Sends the waiting requests to this broker, or fails them if that is impossible.
+    void flush(std::int32_t broker);
 
     BrokerCluster& cluster_;
+    SimContext& context_ = cluster_.context();
     const std::optional<broker::TopicPartition> partition_;
+    const std::optional<AnyBroker> any_;
+    const std::uint32_t generation_ = cluster_.generation();
+    const std::uint64_t version_seed_ = context_.random().next();
     NodeId broker_ = cluster::kNobody;
+    std::shared_ptr<SimConnection> link_;
+    std::vector<Outgoing> waiting_;  // They wait for discover().
+    std::int32_t last_correlation_id_ = 0;
 };
+
+// Sends a request to the coordinator until it succeeds.  Records a violation if it does not.
+template <class Request>
+void set_up(BrokerCluster& cluster, const Request& request) {
+    constexpr std::uint64_t kAttemptMs = 5'000;
+    ClientConnection connection(cluster);
+    std::optional<ErrorCode> result = ErrorCode::kRequestTimedOut;
+    for (int attempt = 0; attempt < 100 && connection.should_retry(*result); ++attempt) {
+        result.reset();
+        connection.send(request, {.timeout_ms = kAttemptMs},
+                        [&](ErrorCode error, const auto&) { result = error; });
+        if (!cluster.context().run_until([&] { return result.has_value(); }, 2 * kAttemptMs))
+            return;
+    }
+    connection.disconnect();
+    if (result != ErrorCode::kNone && result != ErrorCode::kTopicAlreadyExists)
+        cluster.context().fail("setup", "{} failed with {}", wire::api_of(Request::kKey).name,
+                               wire::error_name(*result));
+}
+
+// Returns a request that commits one offset of a topic of BrokerCluster::create_topic().
+wire::OffsetCommitRequest commit_request(const BrokerCluster& cluster, const std::string& group,
+                                         const std::string& topic, std::int64_t offset);
 
 }  // namespace walrus::broker_sim

@@ -15,7 +15,8 @@ CompactionWorkload::CompactionWorkload(BrokerCluster& cluster) : cluster_(cluste
     constexpr std::int32_t kPartitions = 2;
     SimContext& context = cluster.context();
     const std::uint64_t retention_ms = context.between(2'000, 6'000);
-    cluster.create_topic({"compacted", kPartitions, 3, compacted_topic_configs(retention_ms)});
+    cluster.create_topic(
+        {"compacted", kPartitions, cluster.replicas(), compacted_topic_configs(retention_ms)});
     // The keys in use change over time, so that old values and tombstones stay the latest.
     const auto next_record = [&context] {
         const std::uint64_t newest = context.now_ms() / 400;
@@ -41,7 +42,7 @@ std::string CompactionWorkload::finish() {
 }
 
 bool CompactionWorkload::is_compacted(const broker::TopicPartition& partition) {
-    const auto topic = cluster_.host(1).broker().describe(partition.topic);
+    const auto topic = cluster_.first_member().broker().describe(partition.topic);
     if (!topic) return false;
     const auto& info = topic->partitions.at(static_cast<std::size_t>(partition.partition));
     return info.compacted_end >= info.segments.back().base_offset;

@@ -11,9 +11,8 @@ namespace {
 
 BrokerSettings settings_of_version(cluster::ClusterVersion version) {
     BrokerSettings settings;
-    settings.member.ring_size_bytes = settings.member.log_file_bytes = 256 << 10;
-    settings.member.propose_timeout_ms = 60'000;
-    settings.member.max_cluster_version = version;
+    settings.machine.tuning.member = [](auto& member) { member.propose_timeout_ms = 60'000; };
+    settings.max_version = version;
     return settings;
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "walrus/node/kafka/service.h"
 #include "walrus/simulator/broker/checkers/expiry_checker.h"
 #include "walrus/simulator/broker/group_member.h"
 #include "walrus/simulator/broker/partition_writer.h"
@@ -41,7 +42,7 @@ protected:
                                       : context().between(0, 2 * kRetentionMs));
     }
     // Returns true if a request to the coordinator has succeeded.  Otherwise schedules a retry.
-    bool has_succeeded(std::optional<ErrorCode> error) {
+    bool has_succeeded(ErrorCode error) {
         if (error == ErrorCode::kNone) return true;
         coordinator_.disconnect();
         use_after(100);
@@ -81,13 +82,9 @@ protected:
     }
 
     void commit(const std::function<void()>& on_success) {
-        coordinator().request<ErrorCode>(
-            [who = who_](BrokerHost& host, const Respond<ErrorCode>& respond) {
-                const broker::CommittedOffset offset{.offset = Offset{1},
-                                                     .commit_time_ms = host.loop().wall_ms()};
-                host.groups().commit(who, {{kExpiryTopic, 0, offset}}, respond);
-            },
-            [this, on_success, sent_ms = context().now_ms()](std::optional<ErrorCode> error) {
+        coordinator().send(
+            commit_request(cluster(), who_.group, kExpiryTopic, 1), {},
+            [this, on_success, sent_ms = context().now_ms()](ErrorCode error, const auto&) {
                 if (!has_succeeded(error)) return;
                 checker().on_stored(sent_ms + kRetentionMs);
                 on_success();
@@ -122,35 +119,21 @@ private:
     }
 
     void heartbeat() {
-        coordinator().request<broker::ConsumerAnswer>(
-            [this, member = who()](BrokerHost& host, const auto& respond) {
-                serve_heartbeat(host, member, respond);
-            },
-            [this](const std::optional<broker::ConsumerAnswer>& answer) {
-                const ErrorCode error = answer ? answer->error : ErrorCode::kRequestTimedOut;
+        wire::ConsumerGroupHeartbeatRequest beat{who().group, who().member_id, who().generation};
+        beat.rebalance_timeout_ms = 300'000;
+        beat.topics.emplace(1, kExpiryTopic);
+        beat.owned.emplace();
+        coordinator().send(
+            beat, {},
+            [this, term = cluster().highest_term(), sent_ms = context().now_ms()](
+                ErrorCode error, const auto& response) {
                 if (error == ErrorCode::kUnknownMemberId || error == ErrorCode::kFencedMemberEpoch)
                     who().generation = broker::ConsumerHeartbeat::kJoins;
                 if (!has_succeeded(error)) return;
-                who().generation = answer->epoch;
+                who().generation = response.member_epoch;
+                if (coordinator().has_reached_controller(term))
+                    checker().on_used(sent_ms + kSessionTimeoutMs);
                 use_after(400);
-            });
-    }
-
-    void serve_heartbeat(BrokerHost& host, const broker::MemberIdentity& member,
-                         const Respond<broker::ConsumerAnswer>& respond) {
-        broker::ConsumerHeartbeat beat{.who = member, .session_ms = kSessionTimeoutMs};
-        beat.rebalance_timeout_ms = 300'000;
-        beat.topics.emplace(1, kExpiryTopic);
-        const broker::TopicShape shape{host.broker().topic_uuid(kExpiryTopic), 1};
-        const broker::TopicView view{[shape](const std::string&) { return shape; },
-                                     [](const auto&) { return std::vector<std::string>(); }};
-        const std::uint64_t session_end_ms = context().now_ms() + kSessionTimeoutMs;
-        host.groups().heartbeat(
-            beat, view,
-            [this, &host, respond, session_end_ms](const broker::ConsumerAnswer& answer) {
-                if (answer.error == ErrorCode::kNone && cluster().controller() == &host)
-                    checker().on_used(session_end_ms);
-                respond(answer);
             });
     }
 };
@@ -165,34 +148,23 @@ public:
 
 private:
     static constexpr std::int64_t kTimeoutMs = kRetentionMs + 1'500;
-    using Response = std::pair<ErrorCode, broker::Transactor>;
 
     void use() override {
         const std::uint64_t sent_ms = context().now_ms();
         checker().on_released(sent_ms + kRetentionMs);  // It aborts an open transaction.
-        coordinator().request<Response>(
-            [name = name_](BrokerHost& host, const Respond<Response>& respond) {
-                host.broker().transactions()->init({name}, kTimeoutMs,
-                                                   [respond](ErrorCode error, const auto& who) {
-                                                       respond({error, who});
-                                                   });
-            },
-            [this, sent_ms](const std::optional<Response>& response) {
-                if (!has_succeeded(response ? response->first : ErrorCode::kRequestTimedOut))
-                    return;
-                checker().on_stored(sent_ms + kRetentionMs);
-                context().one_in(2) ? begin_transaction(response->second) : pause();
-            });
+        coordinator().send(wire::InitProducerIdRequest{name_, kTimeoutMs}, {},
+                           [this, sent_ms](ErrorCode error, const auto& response) {
+                               if (!has_succeeded(error)) return;
+                               checker().on_stored(sent_ms + kRetentionMs);
+                               context().one_in(2) ? begin_transaction(response) : pause();
+                           });
     }
 
-    void begin_transaction(const broker::Transactor& who) {
-        coordinator().request<ErrorCode>(
-            [who](BrokerHost& host, const Respond<ErrorCode>& respond) {
-                host.broker().transactions()->add(
-                    who, {{kExpiryTopic, 0}},
-                    [respond](ErrorCode error, const auto&) { respond(error); });
-            },
-            [this, sent_ms = context().now_ms()](std::optional<ErrorCode> error) {
+    void begin_transaction(const wire::InitProducerIdResponse& who) {
+        coordinator().send(
+            wire::AddPartitionsToTxnRequest{
+                {name_, who.producer_id, who.producer_epoch, false, {{kExpiryTopic, {0}}}}},
+            {.max_version = 3}, [this, sent_ms = context().now_ms()](ErrorCode error, const auto&) {
                 if (!has_succeeded(error)) return;
                 // The timeout and the retention may each be measured across a change of clocks.
                 checker().on_stored(sent_ms + kTimeoutMs + kRetentionMs - kMaxClockSkewMs);
@@ -221,13 +193,13 @@ private:
         if (id_ < 0)
             return init_producer_id(context(), coordinator(), [this](std::int64_t id) {
                 id_ = id;
-                writer_.set_producer(id, 0, false);
+                writer_.set_producer(id, 0);
                 use_after(0);
             });
         writer_.write({{}}, [this, sent_ms = context().now_ms()](const auto& result) {
-            if (!is_acknowledged(result))
-                context().fail("batch-rejected", "a batch with {} got the outcome {}",
-                               checker().name(), static_cast<int>(result.outcome));
+            if (!result.is_acknowledged())
+                context().fail("batch-rejected", "a batch with {} got {}", checker().name(),
+                               wire::error_name(result.error));
             checker().on_stored(sent_ms + kRetentionMs);
             pause();
         });
@@ -257,15 +229,17 @@ private:
 }  // namespace
 
 void ExpiryWorkload::configure(BrokerSettings& settings) {
-    settings.broker.transactional_id_expiration_ms = kRetentionMs;
-    settings.broker.producer_id_expiration_ms = kRetentionMs;
-    settings.member.producer_id_expiration_ms = kRetentionMs;
-    settings.groups.offsets_retention_ms = kRetentionMs;
-    settings.groups.offsets_retention_check_interval_ms = 300;
+    settings.config.transactional_id_expiration_ms = kRetentionMs;
+    settings.config.producer_id_expiration_ms = kRetentionMs;
+    settings.config.offsets_retention_check_interval_ms = 300;
+    settings.machine.tuning.kafka = [](node::kafka::KafkaOptions& options) {
+        options.groups.offsets_retention_ms = kRetentionMs;
+    };
 }
 
 ExpiryWorkload::ExpiryWorkload(BrokerCluster& cluster) : context_(cluster.context()) {
-    cluster.create_topic({kExpiryTopic, 1, 3, {{"walrus.segment.records", "5"}}});
+    cluster.create_topic({kExpiryTopic, 1, cluster.replicas(), {{"walrus.segment.records", "5"}}});
+    shorten_consumer_sessions(cluster, "quiet");
     clients_.push_back(std::make_unique<QuietMember>(cluster, "quiet"));
     for (const char* name : {"first", "second", "third"}) {
         clients_.push_back(std::make_unique<StandaloneCommitter>(cluster, name));

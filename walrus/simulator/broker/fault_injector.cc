@@ -4,6 +4,8 @@
 #include <array>
 #include <utility>
 
+#include "walrus/simulator/broker/operator/admin_client.h"
+
 namespace walrus::broker_sim {
 
 enum class FaultInjector::Kind : std::uint8_t {
@@ -59,7 +61,7 @@ FaultInjector::FaultInjector(BrokerCluster& cluster, const FaultOptions& options
         // A long fault outlasts a request timeout, a session and the rebalance after it.
         const std::uint64_t long_ms = random.chance(1, 3) ? 6'000 : 2'500;
         fault.duration_ms = 20 + random.below(random.chance(1, 2) ? 400 : long_ms);
-        fault.broker = 1 + random.below(cluster.size());
+        fault.broker = random.next();
         fault.hits_controller = random.chance(1, 2);
         fault.choice = random.next();
         fault.fails_disk = options.seed % 2 == 0 && (fault.choice >> 16) % 3 == 0;
@@ -79,19 +81,21 @@ std::string FaultInjector::repair() {
         change_build({}, cluster_.host(id), cluster::kMaxClusterVersion);
         return "a broker runs an older build";
     }
-    for (NodeId id = 1; id <= cluster_.size(); ++id)
-        if (cluster_.host(id).member().state().cluster_version() < cluster::kMaxClusterVersion)
+    for (BrokerHost* const host : cluster_.members())
+        if (host->member().state().cluster_version() < cluster::kMaxClusterVersion)
             return "the cluster version was not raised";
     return "";
 }
 
 void FaultInjector::inject(const Fault& fault) {
+    const std::vector<BrokerHost*> members = cluster_.members();
+    BrokerHost& drawn = *members[fault.broker % members.size()];
     BrokerHost* const controller = fault.hits_controller ? cluster_.controller() : nullptr;
-    BrokerHost& target = controller != nullptr ? *controller : cluster_.host(fault.broker);
+    BrokerHost& target = controller != nullptr ? *controller : drawn;
     const std::string_view name = kFaultNames.at(static_cast<std::size_t>(fault.kind));
     context_.count(name);
     context_.trace("FAULT {}: broker {}, {} ms", name, target.id(), fault.duration_ms);
-    target.move_replicas(fault.choice >> 8);
+    move_replicas(drawn, fault.choice >> 8);
     if (fault.fails_disk && target.fail_second_disk()) repair_disk_after(fault, target);
     switch (fault.kind) {
         case Kind::kKill: target.crash(testing::CrashKind::kKill); break;
@@ -99,9 +103,9 @@ void FaultInjector::inject(const Fault& fault) {
         case Kind::kPowerCutDuringWrite: target.cut_power_during_write(); break;
         case Kind::kGracefulRestart: target.shut_down(); break;
         case Kind::kClusterPowerCut:
-            for (NodeId id = 1; id <= cluster_.size(); ++id) {
-                cluster_.host(id).crash(testing::CrashKind::kPower);
-                restart_after(cluster_.host(id), context_.between(1, 300));
+            for (BrokerHost* const host : members) {
+                host->crash(testing::CrashKind::kPower);
+                restart_after(*host, context_.between(1, 300));
             }
             return;
         case Kind::kPause:
@@ -111,7 +115,7 @@ void FaultInjector::inject(const Fault& fault) {
         case Kind::kDiskStall:
         case Kind::kBadWeather: return inject_lasting_fault(fault, target);
         case Kind::kControllerTransfer:
-        case Kind::kLeaderTransfer: return transfer(fault, cluster_.host(fault.broker));
+        case Kind::kLeaderTransfer: return transfer(fault, drawn);
         case Kind::kUpgrade: {
             const auto oldest =
                 std::ranges::min_element(builds_, {}, [](const auto& each) { return each.second; });
@@ -157,7 +161,7 @@ void FaultInjector::inject_lasting_fault(const Fault& fault, BrokerHost& target)
 
 // Two lost disks could hold the only replicas of a record, so at most one is replaced.
 void FaultInjector::repair_disk_after(const Fault& fault, BrokerHost& target) {
-    const bool replaces = (fault.choice >> 5) % 2 == 0 && !std::exchange(has_replaced_disk_, true);
+    const bool replaces = (fault.choice >> 5) % 2 == 0 && cluster_.claim_loss();
     context_.count(replaces ? "replaced disks" : "failed disks");
     ++unrepaired_;
     context_.after_ms(500 + 2 * fault.duration_ms, [this, &target, replaces] {
@@ -168,18 +172,24 @@ void FaultInjector::repair_disk_after(const Fault& fault, BrokerHost& target) {
 }
 
 void FaultInjector::transfer(const Fault& fault, BrokerHost& target) {
-    constexpr std::uint64_t kTransferTimeoutMs = 2'000;
     if (!target.is_running()) return;
-    member::Operation operation{member::OperationKind::kTransferController, target.id()};
-    if (fault.kind == Kind::kLeaderTransfer) {
-        const std::vector<std::string> topics = target.broker().topic_names();
-        if (topics.empty()) return;
-        operation.kind = member::OperationKind::kTransferTopic;
-        operation.topic = topics[fault.choice % topics.size()];  // The name of its partition 0.
-    }
-    target.loop().post([&target, operation] {
-        target.member().operate(operation, kTransferTimeoutMs, [](const Result<std::string>&) {});
-    });
+    node::OperationRequest request{.to = std::to_string(target.id())};
+    const std::vector<std::string> topics = target.broker().topic_names();
+    if (fault.kind == Kind::kLeaderTransfer && !topics.empty())
+        request.topic = topics[fault.choice % topics.size()];
+    call_admin(context_, target, "transfer", request);
+}
+
+void FaultInjector::move_replicas(BrokerHost& host, std::uint64_t choice) {
+    const std::vector<std::string> directories = host.config().node_dirs();
+    if (!host.is_running() || directories.size() < 2) return;
+    const std::vector<std::string> topics = host.broker().topic_names();
+    if (topics.empty()) return;
+    connection_.connect(host.id());
+    connection_.send(
+        wire::AlterReplicaLogDirsRequest{
+            {{directories[choice % 2], {{topics[choice / 2 % topics.size()], {0}}}}}},
+        {}, [](ErrorCode, const auto&) {});
 }
 
 void FaultInjector::change_build(const Fault& fault, BrokerHost& host,
@@ -205,7 +215,9 @@ void FaultInjector::restart_after(BrokerHost& host, std::uint64_t delay_ms) {
 }
 
 void FaultInjector::start(BrokerHost& host) {
-    cluster::ClusterVersion& build = builds_[host.id()];
+    if (host.is_retired()) return;
+    cluster::ClusterVersion& build =
+        builds_.try_emplace(host.id(), host.max_version()).first->second;
     const bool is_rollback = build < host.max_version();
     host.install(build);
     Status started = host.start();

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "walrus/simulator/broker/broker_cluster.h"
+#include "walrus/simulator/broker/client_connection.h"
 
 namespace walrus::broker_sim {
 
@@ -36,7 +36,7 @@ private:
     struct Fault {
         Kind kind = {};
         std::uint64_t duration_ms = 0;
-        NodeId broker = cluster::kNobody;
+        std::uint64_t broker = 0;      // It selects one of the members.
         bool hits_controller = false;  // The controller replaces `broker` if there is one.
         std::uint64_t choice = 0;      // Decides the remaining details.
         bool fails_disk = false;       // The broker's second disk fails as well, if it has one.
@@ -44,6 +44,8 @@ private:
 
     void inject(const Fault& fault);
     void inject_lasting_fault(const Fault& fault, BrokerHost& target);
+    // Asks the broker to move one of its partitions to one of its disks.
+    void move_replicas(BrokerHost& host, std::uint64_t choice);
     void repair_disk_after(const Fault& fault, BrokerHost& target);
     // Asks a broker to move the controller, or the leadership of a partition, to `target`.
     void transfer(const Fault& fault, BrokerHost& target);
@@ -60,7 +62,7 @@ private:
     std::uint32_t planned_ = 0;
     std::uint32_t unrepaired_ = 0;                      // Faults that have not ended yet.
     std::map<NodeId, cluster::ClusterVersion> builds_;  // The build of each broker's next start.
-    bool has_replaced_disk_ = false;
+    ClientConnection connection_{cluster_, AnyBroker()};
 };
 
 }  // namespace walrus::broker_sim

@@ -11,11 +11,21 @@ constexpr std::uint64_t kRebalanceTimeoutMs = 3'000;
 
 }  // namespace
 
+void shorten_consumer_sessions(BrokerCluster& cluster, const std::string& group) {
+    set_up(cluster, wire::AlterConfigsRequest{
+                        {{kGroupResource,
+                          group,
+                          {{"consumer.heartbeat.interval.ms", "400"},
+                           {"consumer.session.timeout.ms", std::to_string(kSessionTimeoutMs)}}}}});
+}
+
 // --- GroupMember ---
 
-GroupMember::GroupMember(BrokerCluster& cluster, GroupChecker& checker)
+GroupMember::GroupMember(BrokerCluster& cluster, GroupChecker& checker,
+                         std::int16_t min_commit_version)
     : context_(cluster.context()),
       checker_(checker),
+      min_commit_version_(min_commit_version),
       coordinator_(cluster),
       who_{.group = checker.group()} {
     next(context_.between(0, 1'000));
@@ -50,46 +60,42 @@ void GroupMember::act() {
 
 // The next heartbeat finds out why a commit was rejected.
 void GroupMember::commit() {
-    coordinator_.request<ErrorCode>(
-        [this, who = who_, owned = owned_](BrokerHost& host, const Respond<ErrorCode>& respond) {
-            checker_.serve_commit(host, who, owned, respond);
-        },
-        [this](std::optional<ErrorCode> response) {
-            const ErrorCode error = response.value_or(ErrorCode::kRequestTimedOut);
-            has_committed_ = error == ErrorCode::kNone && !misbehaves_;
-            checker_.check_offsets();
-            next(coordinator_.should_retry(error) ? kMemberRetryMs : kActionIntervalMs);
-        });
+    checker_.commit(coordinator_, min_commit_version_, who_, owned_, [this](ErrorCode error) {
+        has_committed_ = error == ErrorCode::kNone && !misbehaves_;
+        checker_.check_offsets();
+        next(coordinator_.should_retry(error) ? kMemberRetryMs : kActionIntervalMs);
+    });
 }
 
 // --- ClassicMember ---
 
 ClassicMember::ClassicMember(BrokerCluster& cluster, GroupChecker& checker,
                              std::optional<std::string> instance_id)
-    : GroupMember(cluster, checker) {
+    : GroupMember(cluster, checker, instance_id ? 7 : 1) {
     who().instance_id = std::move(instance_id);
+}
+
+SendOptions ClassicMember::versions(std::int16_t static_version, std::uint64_t timeout_ms) {
+    return {.min_version = who().instance_id ? static_version : std::int16_t{0},
+            .timeout_ms = timeout_ms};
 }
 
 void ClassicMember::heartbeat() {
     if (must_join_) return join();
-    coordinator().request<ErrorCode>(
-        [member = who()](BrokerHost& host, const Respond<ErrorCode>& respond) {
-            respond(host.groups().heartbeat(member));
-        },
-        [this](std::optional<ErrorCode> error) {
-            if (error != ErrorCode::kNone)
-                return on_error("Heartbeat", error.value_or(ErrorCode::kRequestTimedOut));
+    coordinator().send(
+        wire::HeartbeatRequest{who().group, generation(), who().member_id, who().instance_id},
+        versions(3), [this](ErrorCode error, const auto&) {
+            if (error != ErrorCode::kNone) return on_error("Heartbeat", error);
             on_heartbeat(true);
             next(kActionIntervalMs);
         });
 }
 
 void ClassicMember::leave() {
-    coordinator().request<ErrorCode>(
-        [member = who()](BrokerHost& host, const Respond<ErrorCode>& respond) {
-            respond(host.groups().leave(member.group, member.member_id, member.instance_id));
-        },
-        [this](std::optional<ErrorCode>) { next(1'000); });
+    coordinator().send(
+        wire::LeaveGroupRequest{
+            who().group, who().member_id, {{who().member_id, who().instance_id}}},
+        versions(3), [this](ErrorCode, const auto&) { next(1'000); });
     reset();
 }
 
@@ -102,56 +108,42 @@ void ClassicMember::reset() {
 
 void ClassicMember::join() {
     set_owned({});
-    const broker::JoinRequest request{.group = who().group,
-                                      .member_id = who().member_id,
-                                      .instance_id = who().instance_id,
-                                      .client_id = "classic",
-                                      .protocol_type = "simulated",
-                                      .protocols = {{"random", ""}},
-                                      .session_timeout_ms = kSessionTimeoutMs,
-                                      .rebalance_timeout_ms = kRebalanceTimeoutMs,
-                                      .needs_member_id = true};
-    coordinator().request<broker::JoinAnswer>(
-        [request](BrokerHost& host, const Respond<broker::JoinAnswer>& respond) {
-            host.groups().join(request, respond);
-        },
-        [this](const std::optional<broker::JoinAnswer>& joined) {
-            const ErrorCode error = joined ? joined->error : ErrorCode::kRequestTimedOut;
-            if (error != ErrorCode::kNone && error != ErrorCode::kMemberIdRequired)
-                return on_error("JoinGroup", error);
-            who().member_id = joined->member_id;
-            if (error == ErrorCode::kMemberIdRequired) return join();
-            who().generation = joined->generation;
-            sync(*joined);
-        },
-        kRebalanceTimeoutMs + kRequestTimeoutMs);
+    const wire::JoinGroupRequest request{who().group,     kSessionTimeoutMs, kRebalanceTimeoutMs,
+                                         who().member_id, who().instance_id, "simulated",
+                                         {{"random"}}};
+    coordinator().send(request, versions(5, kRebalanceTimeoutMs + kRequestTimeoutMs),
+                       [this](ErrorCode error, const auto& joined) {
+                           if (error != ErrorCode::kNone && error != ErrorCode::kMemberIdRequired)
+                               return on_error("JoinGroup", error);
+                           who().member_id = joined.member_id;
+                           if (error == ErrorCode::kMemberIdRequired) return join();
+                           who().generation = joined.generation_id;
+                           sync(joined);
+                       });
 }
 
 // An assignment has one character for each of its partitions.
-void ClassicMember::sync(const broker::JoinAnswer& joined) {
-    broker::SyncRequest request{.member = who()};
-    for (const broker::JoinedMember& member : joined.members)
-        request.assignments.emplace_back(member.member_id, "");
-    const std::size_t members = request.assignments.size();
-    const std::size_t first = context().between(0, 100);
-    for (std::int32_t partition = 0; members > 0 && partition < checker().partitions(); ++partition)
-        request.assignments[(first + static_cast<std::size_t>(partition)) % members]
-            .second.push_back(static_cast<char>(partition));
-    coordinator().request<broker::SyncAnswer>(
-        [request](BrokerHost& host, const Respond<broker::SyncAnswer>& respond) {
-            host.groups().sync(request, respond);
-        },
-        [this](const std::optional<broker::SyncAnswer>& synced) {
-            const ErrorCode error = synced ? synced->error : ErrorCode::kRequestTimedOut;
-            if (error != ErrorCode::kNone) return on_error("SyncGroup", error);
-            must_join_ = false;
-            set_owned({synced->assignment.begin(), synced->assignment.end()});
-            context().count("classic assignments");
-            checker().on_assigned(who().instance_id.value_or(who().member_id), generation(),
-                                  owned());
-            next(kActionIntervalMs);
-        },
-        kRebalanceTimeoutMs + kRequestTimeoutMs);
+void ClassicMember::sync(const wire::JoinGroupResponse& joined) {
+    std::vector<std::string> shares(joined.members.size());
+    std::size_t owner = context().between(0, 100);
+    for (std::int32_t partition = 0; !shares.empty() && partition < checker().partitions();
+         ++partition)
+        shares[owner++ % shares.size()].push_back(static_cast<char>(partition));
+    wire::SyncGroupRequest request{who().group,       generation(), who().member_id,
+                                   who().instance_id, "simulated",  "random"};
+    for (std::size_t i = 0; i < shares.size(); ++i)
+        request.assignments.push_back({joined.members[i].member_id, as_bytes(shares[i])});
+    coordinator().send(request, versions(3, kRebalanceTimeoutMs + kRequestTimeoutMs),
+                       [this](ErrorCode error, const auto& synced) {
+                           if (error != ErrorCode::kNone) return on_error("SyncGroup", error);
+                           must_join_ = false;
+                           const std::string_view share = as_text(synced.assignment);
+                           set_owned({share.begin(), share.end()});
+                           context().count("classic assignments");
+                           checker().on_assigned(who().instance_id.value_or(who().member_id),
+                                                 generation(), owned());
+                           next(kActionIntervalMs);
+                       });
 }
 
 // A static member is fenced if an earlier JoinGroup of its own arrives late.  It then restarts.
@@ -171,9 +163,9 @@ void ClassicMember::on_error(std::string_view request, ErrorCode error) {
 // --- ConsumerMember ---
 
 ConsumerMember::ConsumerMember(BrokerCluster& cluster, GroupChecker& checker)
-    : GroupMember(cluster, checker),
+    : GroupMember(cluster, checker, 9),
       cluster_(cluster),
-      topic_id_(cluster.host(1).broker().topic_uuid(checker.topic())) {
+      topic_id_(cluster.topic_id(checker.topic())) {
     reset();
 }
 
@@ -195,34 +187,28 @@ void ConsumerMember::reset() {
 
 // The rebalance timeout exceeds a run, so only an expired session takes partitions from a member.
 void ConsumerMember::send(std::int32_t epoch, std::function<void(const Response&)> done) {
-    broker::ConsumerHeartbeat beat{.who = who(), .session_ms = kSessionTimeoutMs};
-    beat.who.generation = epoch;
+    wire::ConsumerGroupHeartbeatRequest beat{who().group, who().member_id, epoch};
     beat.owned.emplace();
-    for (const std::int32_t partition : owned()) beat.owned->emplace(topic_id_, partition);
+    if (!owned().empty()) beat.owned->push_back({topic_id_, {owned().begin(), owned().end()}});
     if (sends_all_fields_) {
         beat.rebalance_timeout_ms = 300'000;
         beat.topics.emplace(1, checker().topic());
     }
-    const broker::TopicShape shape{topic_id_, static_cast<std::uint32_t>(checker().partitions())};
-    coordinator().request<Response>(
-        [this, beat, shape](BrokerHost& host, const Respond<Response>& respond) {
-            Response response;
-            if (cluster_.controller() == &host) response.arrived_ms = context().now_ms();
-            const broker::TopicView view{[shape](const std::string&) { return shape; },
-                                         [](const auto&) { return std::vector<std::string>(); }};
-            host.groups().heartbeat(beat, view, [respond, response](const auto& answer) {
-                respond({answer, response.arrived_ms});
-            });
-        },
-        [done = std::move(done)](const std::optional<Response>& response) {
-            done(response.value_or(Response{{ErrorCode::kRequestTimedOut}}));
-        });
+    coordinator().send(beat, {},
+                       [this, done = std::move(done), term = cluster_.highest_term(),
+                        sent_ms = context().now_ms()](ErrorCode error, const auto& received) {
+                           Response response{received};
+                           response.answer.error = error;
+                           if (coordinator().has_reached_controller(term))
+                               response.sent_ms = sent_ms;
+                           done(response);
+                       });
 }
 
 void ConsumerMember::on_response(const Response& response) {
-    const broker::ConsumerAnswer& answer = response.answer;
+    const wire::ConsumerGroupHeartbeatResponse& answer = response.answer;
     sends_all_fields_ = answer.error != ErrorCode::kNone;
-    on_heartbeat(answer.error == ErrorCode::kNone && answer.epoch == generation());
+    on_heartbeat(answer.error == ErrorCode::kNone && answer.member_epoch == generation());
     if (answer.error != ErrorCode::kNone) {
         context().trace("group '{}': ConsumerGroupHeartbeat of {}: {}", who().group,
                         who().member_id, protocol::kafka::error_name(answer.error));
@@ -235,15 +221,16 @@ void ConsumerMember::on_response(const Response& response) {
         }
         return next(kMemberRetryMs);
     }
-    who().generation = answer.epoch;
-    if (response.arrived_ms) session_end_ms_ = *response.arrived_ms + kSessionTimeoutMs;
+    who().generation = answer.member_epoch;
+    if (response.sent_ms) session_end_ms_ = *response.sent_ms + kSessionTimeoutMs;
     PartitionSet assigned = owned();
-    if (answer.assigned) {
+    if (answer.assignment) {
         assigned.clear();
-        for (const auto& [topic, partition] : *answer.assigned) assigned.insert(partition);
+        for (const wire::HeldTopic& topic : answer.assignment->topics)
+            assigned.insert(topic.partitions.begin(), topic.partitions.end());
         context().count("KIP-848 assignments");
-        checker().on_assigned(who().member_id, answer.epoch, assigned);
-        if (response.arrived_ms) checker().check_released(who().member_id, assigned);
+        checker().on_assigned(who().member_id, answer.member_epoch, assigned);
+        if (response.sent_ms) checker().check_released(who().member_id, assigned);
     }
     hold(assigned);
     next(kActionIntervalMs);

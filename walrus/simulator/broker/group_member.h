@@ -10,6 +10,9 @@ namespace walrus::broker_sim {
 
 inline constexpr std::uint64_t kSessionTimeoutMs = 2'500;
 
+// Sets the session timeout of a KIP-848 group to kSessionTimeoutMs.
+void shorten_consumer_sessions(BrokerCluster& cluster, const std::string& group);
+
 // Has one request in flight at a time.  Until behave() is called, it sometimes leaves the group,
 // crashes, or stalls for longer than its session and then commits as if nothing had happened.  The
 // subclasses implement the two group protocols.
@@ -25,7 +28,7 @@ public:
     bool is_settled() const { return has_heartbeat_ && (has_committed_ || owned_.empty()); }
 
 protected:
-    GroupMember(BrokerCluster& cluster, GroupChecker& checker);
+    GroupMember(BrokerCluster& cluster, GroupChecker& checker, std::int16_t min_commit_version);
 
     // Each of these sends the protocol's requests, and calls next() after the last response.
     virtual void heartbeat() = 0;  // Joins first if the member is not in the group.
@@ -52,6 +55,7 @@ private:
 
     SimContext& context_;
     GroupChecker& checker_;
+    const std::int16_t min_commit_version_;
     ClientConnection coordinator_;
     broker::MemberIdentity who_;
     PartitionSet owned_;
@@ -72,9 +76,11 @@ private:
     void leave() override;
     void reset() override;
 
+    // A static member needs at least `static_version`.
+    SendOptions versions(std::int16_t static_version, std::uint64_t timeout_ms = kRequestTimeoutMs);
     void join();
     // Sends SyncGroup.  The leader includes a random assignment.
-    void sync(const broker::JoinAnswer& joined);
+    void sync(const wire::JoinGroupResponse& joined);
     // Handles the failure of a request, and schedules the next action.
     void on_error(std::string_view request, ErrorCode error);
 
@@ -88,9 +94,9 @@ public:
 
 private:
     struct Response {
-        broker::ConsumerAnswer answer;
-        // When the heartbeat reached the current coordinator.  Empty if it reached a deposed one.
-        std::optional<std::uint64_t> arrived_ms = {};
+        wire::ConsumerGroupHeartbeatResponse answer;
+        // When the heartbeat was sent.  It is empty if a deposed coordinator may have responded.
+        std::optional<std::uint64_t> sent_ms = {};
     };
 
     void heartbeat() override;

@@ -3,30 +3,16 @@
 #include <utility>
 
 namespace walrus::broker_sim {
-namespace {
-
-// A group without members and without offsets is deleted, and its generations then start again.
-// An offset from before the first member prevents that.
-void commit_first_offset(BrokerCluster& cluster, GroupChecker& checker) {
-    SimContext& context = cluster.context();
-    if (!context.run_until([&] { return checker.check_offsets(); }, 10'000))
-        return context.fail("setup", "group '{}' has no coordinator", checker.group());
-    const auto result = std::make_shared<std::optional<ErrorCode>>();
-    checker.serve_commit(*cluster.controller(), {.group = checker.group()}, {0},
-                         [result](ErrorCode error) { *result = error; });
-    if (!context.run_until([&] { return *result == ErrorCode::kNone; }, 10'000))
-        context.fail("setup", "the first commit of group '{}' failed", checker.group());
-}
-
-}  // namespace
 
 GroupWorkload::GroupWorkload(BrokerCluster& cluster) {
     constexpr std::int32_t kPartitions = 4;
-    cluster.create_topic({"events", kPartitions, 3});
+    cluster.create_topic({"events", kPartitions, cluster.replicas()});
     for (const char* name : {"classic", "consumer"}) {
         groups_.push_back({GroupChecker(cluster, name, "events", kPartitions)});
-        commit_first_offset(cluster, groups_.back().checker);
+        // A group without members and offsets is deleted, and its generations then start again.
+        set_up(cluster, commit_request(cluster, name, "events", 0));
     }
+    shorten_consumer_sessions(cluster, "consumer");
     CheckedGroup& classic = groups_.front();
     CheckedGroup& consumer = groups_.back();
     for (int i = 0; i < 3; ++i) {

@@ -19,6 +19,13 @@ bool is_aborted(const records::RecordBatchView& batch,
            });
 }
 
+bool is_abort_marker(const records::RecordBatchView& batch) {
+    if (!batch.is_control()) return false;
+    auto reader = records::RecordReader::open(batch);
+    records::Record marker;
+    return reader && reader->next(marker).value_or(false) && marker.key->back() == std::byte{0};
+}
+
 }  // namespace
 
 Status decode_records(const records::RecordBatchView& batch, FetchedRange& range) {
@@ -59,9 +66,31 @@ Result<FetchedRange> committed_records(broker::FetchedBatches fetched, std::uint
     }
 }
 
+Result<FetchedRange> committed_records(const wire::FetchPartitionResponse& response,
+                                       std::uint64_t from) {
+    FetchedRange range{from, from};
+    auto announced =
+        response.aborted_transactions.value_or(std::vector<wire::AbortedTransaction>());
+    for (Bytes rest = response.records.value_or(Bytes()); !rest.empty();) {
+        const auto batch = records::RecordBatchView::parse(rest);
+        if (!batch) return batch.error();
+        rest = rest.subspan(batch->bytes().size());
+        range.end = static_cast<std::uint64_t>(batch->last_offset()) + 1;
+        const auto covers_batch = [&](const wire::AbortedTransaction& each) {
+            return batch->is_transactional() && each.producer_id == batch->producer_id() &&
+                   each.first_offset <= batch->last_offset();
+        };
+        if (is_abort_marker(*batch)) std::erase_if(announced, covers_batch);
+        if (!batch->is_control() && std::ranges::none_of(announced, covers_batch))
+            WALRUS_RETURN_IF_ERROR(decode_records(*batch, range));
+    }
+    return range;
+}
+
 PartitionReader::PartitionReader(BrokerCluster& cluster, const broker::TopicPartition& partition,
                                  std::uint64_t idle_ms, Consumer consumer)
-    : context_(cluster.context()),
+    : cluster_(cluster),
+      context_(cluster.context()),
       partition_(partition),
       idle_ms_(idle_ms),
       consumer_(std::move(consumer)),
@@ -75,84 +104,56 @@ void PartitionReader::rewind() {
     ++rewinds_;
 }
 
-PartitionReader::Response PartitionReader::decode(broker::FetchedBatches fetched,
-                                                  std::uint64_t from) {
-    const std::uint64_t high_watermark = fetched.high_watermark.value;
-    if (!fetched.status) return {fetched.status};
-    Result<FetchedRange> range = committed_records(std::move(fetched), from);
-    if (!range) return {range.error()};
-    return {{}, *std::move(range), high_watermark};
-}
-
-void PartitionReader::serve(NodeId id, broker::Partition* partition, std::uint64_t from,
-                            std::uint64_t max_bytes, const std::string& rack,
-                            const Respond<Response>& respond) const {
-    if (partition == nullptr) return respond({broker::no_topic(partition_.topic)});
-    const broker::ReadRoute route =
-        rack.empty() ? broker::ReadRoute() : partition->route_read(Offset{from}, rack);
-    if (route.preferred_replica >= 0)
-        return respond({.preferred_replica = route.preferred_replica});
-    const bool is_follower = !rack.empty() && !partition->is_led_here();
-    const auto done = [this, id, respond, from, is_follower](broker::FetchedBatches fetched) {
-        context_.trace("fetch of {}-{} at offset {} from broker {}: {} bytes, high watermark {}{}",
-                       partition_.topic, partition_.partition, from, id, fetched.size_bytes,
-                       fetched.high_watermark.value,
-                       fetched.status ? "" : ", " + fetched.status.error().message);
-        for (const records::AbortedRange& range : fetched.aborted)
-            context_.trace("  producer {} aborted offsets {} to {}", range.producer,
-                           range.first.value, range.marker.value);
-        Response response = decode(std::move(fetched), from);
-        response.is_from_follower = is_follower;
-        respond(std::move(response));
-    };
-    if (is_follower)
-        partition->fetch_as_follower(partition->weak_from_this(), Offset{from}, max_bytes,
-                                     {.is_read_committed = true}, done);
-    else
-        partition->fetch_committed(partition->weak_from_this(), Offset{from}, max_bytes, done);
-}
-
 void PartitionReader::fetch() {
     if (position_ >= next_rack_change_) {
         next_rack_change_ = position_ + 10;
         rack_ = fmt::format("rack-{}", context_.between(0, 2));
     }
-    if (context_.one_in(10)) rack_.clear();
-    const std::uint64_t max_bytes = context_.one_in(4) ? 300 : 1 << 16;
-    connection_.request<Response>(
-        [this, from = position_, max_bytes, rack = rack_](BrokerHost& host,
-                                                          const Respond<Response>& respond) {
-            host.with_partition(partition_, [=, this, id = host.id()](broker::Partition* found) {
-                serve(id, found, from, max_bytes, rack, respond);
-            });
-        },
-        [this, rewinds = rewinds_](const std::optional<Response>& response) {
-            context_.after_ms(rewinds == rewinds_ ? on_response(response) : 0, [this] { fetch(); });
-        });
+    if (context_.one_in(10) && !std::exchange(rack_, "").empty()) connection_.disconnect();
+    const wire::FetchPartition wanted{.index = partition_.partition,
+                                      .fetch_offset = static_cast<std::int64_t>(position_),
+                                      .max_bytes = context_.one_in(4) ? 300 : 1 << 16};
+    const wire::FetchRequest request{
+        .max_wait_ms = context_.one_in(2) ? 0 : 300,
+        .min_bytes = 1,
+        .isolation_level = 1,
+        .topics = {{partition_.topic, {wanted}, cluster_.topic_id(partition_.topic)}},
+        .rack_id = rack_};
+    connection_.send(request, {.min_version = 4},
+                     [this, rewinds = rewinds_](ErrorCode error, const auto& response) {
+                         context_.after_ms(rewinds == rewinds_ ? on_response(error, response) : 0,
+                                           [this] { fetch(); });
+                     });
 }
 
-std::uint64_t PartitionReader::on_response(const std::optional<Response>& response) {
+std::uint64_t PartitionReader::on_response(ErrorCode error, const wire::FetchResponse& response) {
     constexpr std::uint64_t kRetryMs = 100;
     is_at_end_ = false;
-    if (!response) return kRetryMs;
-    if (!response->status) {
-        // No workload deletes records, and no fault corrupts a disk.
-        const Error& error = response->status.error();
-        if (error.code == Errc::kOutOfRange || error.code == Errc::kCorruption)
-            context_.fail("fetch-failed", "a fetch of {}-{} at offset {} failed: {}",
-                          partition_.topic, partition_.partition, position_, error.to_string());
-        connection_.disconnect();
+    if (connection_.should_retry(error)) return kRetryMs;
+    const wire::FetchPartitionResponse& part = response.topics.at(0).partitions.at(0);
+    const Result<FetchedRange> decoded = committed_records(part, position_);
+    if (error != ErrorCode::kNone || !decoded) {
+        context_.fail("fetch-failed", "a fetch of {}-{} at offset {} failed: {}", partition_.topic,
+                      partition_.partition, position_,
+                      decoded ? wire::error_name(error) : decoded.error().message);
         return kRetryMs;
     }
-    if (response->preferred_replica >= 0) {
-        connection_.connect(static_cast<NodeId>(response->preferred_replica));
+    if (part.preferred_read_replica >= 0) {
+        connection_.connect(static_cast<NodeId>(part.preferred_read_replica));
         return 2;
     }
-    const FetchedRange& range = response->range;
-    if (response->is_from_follower && !range.records.empty())
-        context_.count("reads from followers");
+    const FetchedRange& range = *decoded;
+    context_.trace("fetch of {}-{} from broker {}: offsets {} to {}, high watermark {}",
+                   partition_.topic, partition_.partition, connection_.broker(), range.from,
+                   range.end, part.high_watermark);
+    BrokerHost& host = cluster_.host(connection_.broker());
+    const broker::PartitionView* const view =
+        host.is_running() ? host.broker().find(partition_.topic, partition_.partition) : nullptr;
+    const bool is_from_leader = view != nullptr && std::cmp_equal(view->info().leader, host.id());
+    if (!is_from_leader && !range.records.empty()) context_.count("reads from followers");
+    if (!is_from_leader && rack_.empty()) connection_.disconnect();
     position_ = range.end;
-    is_at_end_ = !response->is_from_follower && position_ >= response->high_watermark;
+    is_at_end_ = is_from_leader && std::cmp_greater_equal(position_, part.high_watermark);
     consumer_(range);
     const bool has_more = range.end > range.from && !is_at_end_;
     return has_more ? 2 : context_.between(idle_ms_ / 2, idle_ms_ * 3 / 2);

@@ -26,6 +26,11 @@ Status decode_records(const records::RecordBatchView& batch, FetchedRange& range
 // Returns what an application gets of these batches, from offset `from` on.
 Result<FetchedRange> committed_records(broker::FetchedBatches fetched, std::uint64_t from);
 
+// The same for a response.  As in Kafka's consumer, an aborted transaction ends at its abort
+// marker.
+Result<FetchedRange> committed_records(const wire::FetchPartitionResponse& response,
+                                       std::uint64_t from);
+
 // Fetches from offset 0 on.  It drops markers and aborted batches, as a Kafka client does.
 class PartitionReader {
 public:
@@ -42,22 +47,11 @@ public:
     std::uint64_t position() const { return position_; }
 
 private:
-    struct Response {
-        Status status = {};
-        FetchedRange range = {};
-        std::uint64_t high_watermark = 0;
-        broker::BrokerId preferred_replica = -1;
-        bool is_from_follower = false;
-    };
-
-    static Response decode(broker::FetchedBatches fetched, std::uint64_t from);
     void fetch();
-    // Serves a fetch on broker `id`, as the Fetch handler does for a consumer in `rack`.
-    void serve(NodeId id, broker::Partition* partition, std::uint64_t from, std::uint64_t max_bytes,
-               const std::string& rack, const Respond<Response>& respond) const;
     // Passes the response to the consumer.  Returns the delay before the next fetch.
-    std::uint64_t on_response(const std::optional<Response>& response);
+    std::uint64_t on_response(ErrorCode error, const wire::FetchResponse& response);
 
+    BrokerCluster& cluster_;
     SimContext& context_;
     const broker::TopicPartition partition_;
     const std::uint64_t idle_ms_;

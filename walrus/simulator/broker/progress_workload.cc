@@ -19,13 +19,13 @@ ProgressWorkload::Clients::Clients(BrokerCluster& cluster, const broker::TopicPa
       }) {}
 
 ProgressWorkload::ProgressWorkload(BrokerCluster& cluster)
-    : context_(cluster.context()), coordinator_(cluster) {
+    : cluster_(cluster), context_(cluster.context()), coordinator_(cluster) {
     const auto count = static_cast<std::int32_t>(cluster.size() * context_.between(1, 2));
     cluster.create_topic({kTopic, static_cast<std::uint32_t>(count), 3, {}});
     for (std::int32_t index = 0; index < count; ++index) {
         Clients& clients = partitions_.emplace_back(cluster, broker::TopicPartition{kTopic, index});
         init_producer_id(context_, coordinator_, [this, &clients](std::int64_t id) {
-            clients.writer.set_producer(id, 0, false);
+            clients.writer.set_producer(id, 0);
             write(clients);
         });
     }
@@ -37,7 +37,7 @@ void ProgressWorkload::write(Clients& clients) {
     const std::size_t backlog = batch_bytes_ > 0 ? 12 : 1;
     while (clients.writer.queued() < backlog) {
         clients.checker.write(clients.writer, {{.key = std::string(batch_bytes_, 'k')}}, nullptr,
-                              [this, &clients, bytes = batch_bytes_](const broker::AppendResult&) {
+                              [this, &clients, bytes = batch_bytes_](const ProduceResult&) {
                                   clients.written_ms = context_.now_ms();
                                   acknowledged_bytes_ += bytes;
                               });
@@ -47,21 +47,16 @@ void ProgressWorkload::write(Clients& clients) {
 
 void ProgressWorkload::commit() {
     if (!is_running_) return;
-    coordinator_.request<ErrorCode>(
-        [](BrokerHost& host, const Respond<ErrorCode>& respond) {
-            const broker::CommittedOffset offset{.offset = Offset{host.loop().now_ms()},
-                                                 .commit_time_ms = host.loop().wall_ms()};
-            host.groups().commit({.group = kTopic}, {{kTopic, 0, offset}}, respond);
-        },
-        [this](std::optional<ErrorCode> error) {
+    coordinator_.send(
+        commit_request(cluster_, kTopic, kTopic, context_.wall_ms()),
+        {.timeout_ms = kDefaultRequestTimeoutMs}, [this](ErrorCode error, const auto&) {
             if (error == ErrorCode::kNone)
                 committed_ms_ = context_.now_ms();
-            else if (error && !coordinator_.should_retry(*error))
+            else if (!coordinator_.should_retry(error))
                 context_.fail("unexpected-error", "an offset commit failed with error code {}",
-                              static_cast<int>(*error));
+                              static_cast<int>(error));
             context_.after_ms(error == ErrorCode::kNone ? 400 : 100, [this] { commit(); });
-        },
-        kDefaultRequestTimeoutMs);
+        });
 }
 
 bool ProgressWorkload::has_started() const {

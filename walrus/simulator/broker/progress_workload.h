@@ -44,6 +44,7 @@ private:
     void write(Clients& clients);
     void commit();
 
+    BrokerCluster& cluster_;
     SimContext& context_;
     ClientConnection coordinator_;
     std::deque<Clients> partitions_;

@@ -20,24 +20,18 @@ std::string queue_key(std::size_t partition) {
 }
 
 void configure_queue_group(BrokerCluster& cluster) {
-    const auto stored = std::make_shared<bool>(false);
-    cluster.host(1).broker().notebook()->write(
-        broker::group_configs_note(kQueueGroup),
-        [](std::string_view) -> Result<std::string> {
-            return broker::encode_config_values(
-                {{"share.auto.offset.reset", "earliest"},
-                 {"errors.deadletterqueue.topic.name", kDeadLetterTopic},
-                 {"errors.deadletterqueue.copy.record.enable", "true"}});
-        },
-        [stored](const Status& status) { *stored = static_cast<bool>(status); });
-    if (!cluster.context().run_until([&] { return *stored; }, 10'000))
-        cluster.context().fail("setup", "cannot store the configs of the share group");
+    set_up(cluster,
+           wire::AlterConfigsRequest{{{kGroupResource,
+                                       kQueueGroup,
+                                       {{"share.auto.offset.reset", "earliest"},
+                                        {"errors.deadletterqueue.topic.name", kDeadLetterTopic},
+                                        {"errors.deadletterqueue.copy.record.enable", "true"}}}}});
 }
 
 }  // namespace
 
 void QueueWorkload::configure(BrokerSettings& settings) {
-    broker::ShareOptions& share = settings.broker.share;
+    broker::ShareOptions& share = settings.config.share;
     share.lock_ms = {kRecordLockMs, 1, kRecordLockMs};
     share.delivery_limit.standard = 3;
     share.max_locks = {30, 1, 30};
@@ -47,11 +41,14 @@ void QueueWorkload::configure(BrokerSettings& settings) {
 
 QueueWorkload::QueueWorkload(BrokerCluster& cluster)
     : cluster_(cluster), context_(cluster.context()), histories_(kQueuePartitions) {
-    cluster.create_topic({kQueueTopic, kQueuePartitions, 3, {{"walrus.segment.records", "24"}}});
     cluster.create_topic(
-        {kDeadLetterTopic, 1, 3, {{std::string(broker::kDeadLetterTargetConfig), "true"}}});
+        {kQueueTopic, kQueuePartitions, cluster.replicas(), {{"walrus.segment.records", "24"}}});
+    cluster.create_topic({kDeadLetterTopic,
+                          1,
+                          cluster.replicas(),
+                          {{std::string(broker::kDeadLetterTargetConfig), "true"}}});
     configure_queue_group(cluster);
-    topic_id_ = cluster.host(1).broker().topic_uuid(kQueueTopic);
+    topic_id_ = cluster.topic_id(kQueueTopic);
     for (std::size_t index = 0; index < histories_.size(); ++index) {
         const broker::TopicPartition partition{kQueueTopic, static_cast<std::int32_t>(index)};
         const auto next_record = [index] { return SimRecord{.key = queue_key(index)}; };
@@ -80,79 +77,69 @@ QueueWorkload::QueueWorkload(BrokerCluster& cluster)
 }
 
 void QueueWorkload::send_heartbeat(Member& member) {
-    using Outcome = broker::ShareHeartbeatResult;
-    broker::ShareHeartbeat beat{kQueueGroup, member.id, member.member_epoch};
-    if (beat.epoch == broker::ShareHeartbeat::kJoins) beat.topics = {kQueueTopic};
-    member.coordinator.request<Outcome>(
-        [beat, id = topic_id_](BrokerHost& host, const Respond<Outcome>& respond) {
-            if (const ErrorCode error = host.groups().refusal(); error != ErrorCode::kNone)
-                return respond({error});
-            const auto shape = [id](const auto&) {
-                return broker::TopicShape{id, kQueuePartitions};
-            };
-            host.broker().share_groups()->coordinator().heartbeat(beat, shape, respond);
-        },
-        [this, &member](const std::optional<Outcome>& outcome) {
-            if (outcome && !member.coordinator.should_retry(outcome->error)) {
-                member.member_epoch = outcome->error == ErrorCode::kNone ? outcome->epoch : 0;
-                if (outcome->assigned && outcome->assigned->empty())
-                    context_.fail("unexpected-error", "{} got no partition", member.id);
-            }
-            context_.after_ms(300, [this, &member] { send_heartbeat(member); });
-        });
+    wire::ShareGroupHeartbeatRequest beat{kQueueGroup, member.id, member.member_epoch};
+    if (member.member_epoch == 0) beat.topics = {kQueueTopic};
+    member.coordinator.send(beat, {}, [this, &member](ErrorCode error, const auto& response) {
+        if (!member.coordinator.should_retry(error)) {
+            member.member_epoch = error == ErrorCode::kNone ? response.member_epoch : 0;
+            if (response.assignment && response.assignment->topics.empty())
+                context_.fail("unexpected-error", "{} got no partition", member.id);
+        }
+        context_.after_ms(300, [this, &member] { send_heartbeat(member); });
+    });
 }
 
 void QueueWorkload::send_request(Member& member) {
     const auto index = static_cast<std::int32_t>(member.partition);
-    broker::ShareRequest request{.fetch = {.group_id = kQueueGroup,
-                                           .member_id = member.id,
-                                           .session_epoch = member.session_epoch,
-                                           .topics = {{topic_id_, {{index}}}}},
-                                 .is_fetch = member.pending.empty() || !context_.one_in(3),
-                                 .connection = member.connection};
-    if (request.is_fetch) {
-        request.fetch.max_wait_ms = 200;
-        request.fetch.max_bytes = context_.one_in(4) ? 100 : 1 << 16;
-        request.fetch.max_records = static_cast<std::int32_t>(context_.between(1, 5));
-        if (context_.one_in(2))
-            request.fetch.acquire_mode = protocol::kafka::ShareAcquireMode::kRecordLimit;
-    }
+    if (!member.leader.is_served()) member.connection = ++last_connection_;
+    wire::ShareFetchRequest fetch{.group_id = kQueueGroup,
+                                  .member_id = member.id,
+                                  .session_epoch = member.session_epoch,
+                                  .max_wait_ms = 200,
+                                  .min_bytes = 1,
+                                  .max_bytes = context_.one_in(4) ? 100 : 1 << 16,
+                                  .max_records = 1 + context_.index_below(5),
+                                  .topics = {{topic_id_, {{index}}}}};
+    if (context_.one_in(2)) fetch.acquire_mode = wire::ShareAcquireMode::kRecordLimit;
     for (const auto& [offset, type] : member.pending) {
         const auto at = static_cast<std::int64_t>(offset);
-        request.fetch.topics[0].partitions[0].acknowledgements.push_back({at, at, {type}});
+        fetch.topics[0].partitions[0].acknowledgements.push_back({at, at, {type}});
         RecordHistory& history = histories_[member.partition][offset];
         history.is_accept_sent = history.is_accept_sent || type == AcknowledgeType::kAccept;
         if (type == AcknowledgeType::kRelease && history.holder == &member)
             history.holder = nullptr;
     }
-    member.leader.request<Response>(
-        [request, index, closed = member.closed_connection](BrokerHost& host,
-                                                            const Respond<Response>& respond) {
-            const auto leadership = [&host, index] {
-                const broker::PartitionView* const found = host.broker().find(kQueueTopic, index);
-                return Leadership(host.id(), host.incarnation(),
-                                  found == nullptr ? -1 : found->info().leader_epoch);
-            };
-            broker::ShareSessions& sessions = host.broker().share_groups()->sessions();
-            sessions.disconnect(closed);
-            sessions.execute(request, [&host, respond, leadership,
-                                       first = leadership()](const broker::ShareResult& result) {
-                const bool is_stable = host.is_running() && leadership() == first;
-                respond({result, is_stable ? first : Leadership()});
-            });
-        },
-        [this, &member, sent_ms = context_.now_ms()](const std::optional<Response>& response) {
-            on_response(member, response, sent_ms);
-            context_.after_ms(context_.between(5, 120), [this, &member] { send_request(member); });
+    const auto finish = [this, &member, first = leadership_at(member), sent_ms = context_.now_ms()](
+                            bool has_session, const wire::ShareFetchPartition& result) {
+        on_response(member, has_session, result,
+                    leadership_at(member) == first ? first : Leadership(), sent_ms);
+        context_.after_ms(context_.between(5, 120), [this, &member] { send_request(member); });
+    };
+    if (member.pending.empty() || !context_.one_in(3))
+        return member.leader.send(fetch, {}, [finish](ErrorCode error, const auto& response) {
+            if (response.topics.empty()) return finish(error == ErrorCode::kNone, {});
+            finish(response.error == ErrorCode::kNone, response.topics[0].partitions.at(0));
         });
+    member.leader.send(wire::ShareAcknowledgeRequest{kQueueGroup, member.id, member.session_epoch,
+                                                     false, fetch.topics},
+                       {}, [finish](ErrorCode error, const auto& response) {
+                           finish(!response.topics.empty(), {.acknowledge_error = error});
+                       });
 }
 
-void QueueWorkload::on_response(Member& member, const std::optional<Response>& response,
-                                std::uint64_t sent_ms) {
+QueueWorkload::Leadership QueueWorkload::leadership_at(const Member& member) {
+    const NodeId id = member.leader.broker();
+    if (id == cluster::kNobody || !cluster_.host(id).is_running()) return {};
+    const broker::PartitionView* const found =
+        cluster_.host(id).broker().find(kQueueTopic, static_cast<std::int32_t>(member.partition));
+    return {id, cluster_.host(id).incarnation(),
+            found == nullptr ? -1 : found->info().leader_epoch};
+}
+
+void QueueWorkload::on_response(Member& member, bool has_session,
+                                const wire::ShareFetchPartition& result,
+                                const Leadership& leadership, std::uint64_t sent_ms) {
     const std::map<std::uint64_t, AcknowledgeType> sent = std::exchange(member.pending, {});
-    const bool has_session = response && response->result.error == ErrorCode::kNone;
-    const broker::SharePartitionResult result =
-        has_session ? response->result.partitions.begin()->second : broker::SharePartitionResult();
     for (const auto& [offset, type] : sent) {
         context_.trace("{} acknowledges {}-{} offset {} with type {}: {}", member.id, kQueueTopic,
                        member.partition, offset, static_cast<int>(type),
@@ -167,19 +154,18 @@ void QueueWorkload::on_response(Member& member, const std::optional<Response>& r
     check_contents(member, result);
     for (const protocol::kafka::AcquiredRecords& range : result.acquired)
         for (std::int64_t offset = range.first_offset; offset <= range.last_offset; ++offset)
-            on_delivery(member, static_cast<std::uint64_t>(offset), response->leadership, sent_ms);
+            on_delivery(member, static_cast<std::uint64_t>(offset), leadership, sent_ms);
     ++member.session_epoch;
     if (has_session && result.error == ErrorCode::kNone) return;
     member.leader.disconnect();
     member.pending.clear();
     member.session_epoch = protocol::kafka::kOpensShareSession;
-    member.closed_connection = std::exchange(member.connection, ++last_connection_);
+    member.connection = ++last_connection_;
 }
 
-void QueueWorkload::check_contents(const Member& member,
-                                   const broker::SharePartitionResult& result) {
+void QueueWorkload::check_contents(const Member& member, const wire::ShareFetchPartition& result) {
     FetchedRange all;
-    for (Bytes rest = as_bytes(result.records); !rest.empty();) {
+    for (Bytes rest = result.records; !rest.empty();) {
         const auto batch = records::RecordBatchView::parse(rest);
         if (!batch || !decode_records(*batch, all))
             return context_.fail("record-changed", "{} got a malformed batch", member.id);
@@ -207,7 +193,8 @@ void QueueWorkload::on_delivery(Member& member, std::uint64_t offset, const Lead
     if (history.holder != nullptr) {
         context_.count("queue records redelivered after a fault");
         if (history.holder->connection == history.holder_connection &&
-            history.leadership == leadership && leadership != Leadership() &&
+            history.holder->leader.is_served() && history.leadership == leadership &&
+            leadership != Leadership() &&
             context_.now_ms() < std::min(history.fetch_sent_ms, sent_ms) + kRecordLockMs)
             context_.fail("queue-double-lock", "{} got offset {} of {}-{}, which {} holds",
                           member.id, offset, kQueueTopic, member.partition, history.holder->id);
@@ -225,18 +212,21 @@ void QueueWorkload::on_delivery(Member& member, std::uint64_t offset, const Lead
 }
 
 bool QueueWorkload::has_no_lag() {
-    BrokerHost* const controller = cluster_.controller();
-    if (has_no_lag_ || controller == nullptr || std::exchange(is_asking_for_lag_, true))
-        return has_no_lag_;
-    context_.after_ms(200, [this] { is_asking_for_lag_ = false; });
-    controller->broker().share_groups()->coordinator().describe_offsets(
-        kQueueGroup, [this](const std::vector<broker::ShareOffset>& offsets) {
-            const auto is_finished = [this](const broker::ShareOffset& each) {
-                const auto index = static_cast<std::size_t>(each.place.partition);
+    if (has_no_lag_ || std::exchange(is_asking_for_lag_, true)) return has_no_lag_;
+    coordinator_.send(
+        wire::DescribeShareGroupOffsetsRequest{{{kQueueGroup, std::nullopt}}}, {1},
+        [this](ErrorCode error, const auto& response) {
+            context_.after_ms(200, [this] { is_asking_for_lag_ = false; });
+            if (coordinator_.should_retry(error) || response.groups.at(0).topics.empty()) return;
+            const auto is_finished = [this](const wire::SharePartitionOffset& each) {
+                const auto index = static_cast<std::size_t>(each.index);
                 return each.lag == 0 &&
-                       std::cmp_greater_equal(each.start, partitions_[index].checker().known_end());
+                       std::cmp_greater_equal(each.start_offset,
+                                              partitions_[index].checker().known_end());
             };
-            if (std::ranges::count_if(offsets, is_finished) < kQueuePartitions) return;
+            if (std::ranges::count_if(response.groups[0].topics[0].partitions, is_finished) <
+                kQueuePartitions)
+                return;
             // The readers must see what was written until now.
             if (!std::exchange(has_no_lag_, true))
                 for (PartitionReader& reader : readers_) reader.rewind();

@@ -6,7 +6,6 @@
 #include <set>
 #include <tuple>
 
-#include "walrus/broker/share/share_request.h"
 #include "walrus/simulator/broker/checked_partition.h"
 #include "walrus/simulator/broker/workload.h"
 
@@ -34,7 +33,6 @@ private:
         std::int32_t member_epoch = 0;
         std::int32_t session_epoch = 0;
         std::uint64_t connection = 0;  // It changes after each failed request.
-        std::uint64_t closed_connection = 0;
         std::map<std::uint64_t, AcknowledgeType> pending = {};  // By offset.
     };
     struct RecordHistory {
@@ -47,17 +45,16 @@ private:
         std::uint64_t fetch_sent_ms = 0;
         Leadership leadership = {};
     };
-    struct Response {
-        broker::ShareResult result;
-        Leadership leadership;
-    };
 
+    // Returns the leadership of the member's partition, as the member's broker sees it.
+    Leadership leadership_at(const Member& member);
     void send_heartbeat(Member& member);
     // Sends the member's pending acknowledgements, usually within a fetch.
     void send_request(Member& member);
-    void on_response(Member& member, const std::optional<Response>& response,
-                     std::uint64_t sent_ms);
-    void check_contents(const Member& member, const broker::SharePartitionResult& result);
+    // `has_session` is false if the whole request has failed.
+    void on_response(Member& member, bool has_session, const wire::ShareFetchPartition& result,
+                     const Leadership& leadership, std::uint64_t sent_ms);
+    void check_contents(const Member& member, const wire::ShareFetchPartition& result);
     void on_delivery(Member& member, std::uint64_t offset, const Leadership& leadership,
                      std::uint64_t sent_ms);
     // Returns true once the controller reports no lag.
@@ -65,6 +62,7 @@ private:
 
     BrokerCluster& cluster_;
     SimContext& context_;
+    ClientConnection coordinator_{cluster_};
     std::deque<CheckedPartition> partitions_;
     std::deque<PartitionReader> readers_;  // They read the queue and its dead letters.
     std::deque<Member> members_;

@@ -4,8 +4,19 @@
 #include <algorithm>
 #include <array>
 
+#include "walrus/base/defect.h"
 #include "walrus/broker/mutants.h"
 #include "walrus/simulator/broker/broker_simulation.h"
+
+namespace walrus {
+
+Defect active_defect = Defect::kNone;
+
+bool with_defects::defect_on(Defect defect) {
+    return defect == active_defect;
+}
+
+}  // namespace walrus
 
 namespace walrus::broker_sim {
 namespace {
@@ -63,7 +74,7 @@ TEST_P(BrokerMutant, ViolatesItsInvariantInARunThatPassesWithoutIt) {
     const KnownBug& bug = GetParam();
     for (std::uint64_t seed = 1; seed <= kMaxMutantSeeds; ++seed) {
         const SimulationOptions options{.seed = seed,
-                                        .workload = bug.workload,
+                                        .workloads = {bug.workload},
                                         .has_object_store = bug.has_object_store,
                                         .first_cluster_version = bug.first_cluster_version};
         broker::active_mutant = bug.mutant;
@@ -78,6 +89,53 @@ TEST_P(BrokerMutant, ViolatesItsInvariantInARunThatPassesWithoutIt) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Mutants, BrokerMutant, ::testing::ValuesIn(kKnownBugs),
+                         [](const auto& each) { return std::string(each.param.name); });
+
+struct PastFault {
+    Defect defect;
+    const char* name;
+    const char* symptom;
+    // These two only save time.  The search skips the seeds without the workload, and begins at a
+    // seed that has shown the fault before.
+    WorkloadKind workload;
+    std::uint64_t first_seed = 1;
+};
+
+constexpr std::array<PastFault, 8> kPastFaults = {{
+    {Defect::kCreationDropsPartitions, "CreationDropsPartitions", "-lost", kTopicOperator, 1},
+    {Defect::kRefusedCreationOverwrites, "RefusedCreationOverwrites", "topic-torn", kTopicOperator,
+     1},
+    {Defect::kAlterLeftUnfinished, "AlterLeftUnfinished", "topic-torn", kTopicOperator, 1},
+    {Defect::kVoterLeavesUnchecked, "VoterLeavesUnchecked", "quorum-lost", kClusterOperator, 1},
+    {Defect::kRemovalNeedsSpace, "RemovalNeedsSpace", "the space", kSpace, 1},
+    {Defect::kRepairIgnoresSpace, "RepairIgnoresSpace", "disk-filled", kSpace, 1},
+    {Defect::kTimeSearchUnconfirmed, "TimeSearchUnconfirmed", "lookup-missed", kFetches, 1},
+    {Defect::kFetchExceedsMaxBytes, "FetchExceedsMaxBytes", "fetch-too-large", kFetches, 1},
+}};
+
+class BrokerDefect : public ::testing::TestWithParam<PastFault> {
+protected:
+    ~BrokerDefect() override { active_defect = Defect::kNone; }
+};
+
+TEST_P(BrokerDefect, IsFoundByTheOrdinarySeeds) {
+    constexpr std::uint64_t kSeeds = 2'000;
+    const PastFault& fault = GetParam();
+    active_defect = fault.defect;
+    for (std::uint64_t i = 0; i < kSeeds; ++i) {
+        const SimulationOptions options = options_for_seed((fault.first_seed - 1 + i) % kSeeds + 1);
+        if (!options.workloads.contains(fault.workload)) continue;
+        const std::string violation = simulate(options).violation.value_or("");
+        if (!violation.empty()) fmt::print("seed {}: {}\n", options.seed, violation);
+        if (violation.find(fault.symptom) == std::string::npos) continue;
+        active_defect = Defect::kNone;
+        EXPECT_EQ(simulate(options).violation.value_or(""), "") << "seed " << options.seed;
+        return;
+    }
+    ADD_FAILURE() << "no violation mentions '" << fault.symptom << "' in " << kSeeds << " seeds";
+}
+
+INSTANTIATE_TEST_SUITE_P(Defects, BrokerDefect, ::testing::ValuesIn(kPastFaults),
                          [](const auto& each) { return std::string(each.param.name); });
 
 TEST(BrokerMutants, EachHasAChecker) {

@@ -7,6 +7,9 @@
 #include <set>
 
 #include "walrus/base/clock.h"
+#include "walrus/base/coverage_mark.h"
+#include "walrus/node/admin/admin_server.h"
+#include "walrus/protocol/kafka/api.h"
 #include "walrus/simulator/broker/broker_simulation.h"
 #include "walrus/simulator/sim_shrink.h"
 #include "walrus/testing/seed.h"
@@ -67,7 +70,7 @@ protected:
             test_switch("WALRUS_SIM_OBJECT_STORE") ? "WALRUS_SIM_OBJECT_STORE=1 "
             : test_switch("WALRUS_SIM_QUEUE")      ? "WALRUS_SIM_QUEUE=1 "
                                                    : "",
-            options.seed, options.is_sharded ? 3 : 1);
+            options.seed, options.loops);
         return simulate(options);
     }
 
@@ -75,17 +78,19 @@ protected:
     bool run_seed(std::uint64_t seed) {
         const std::uint64_t loops = test_number("WALRUS_LOOPS", 0);
         SimulationOptions options = options_for_seed(seed);
-        if (loops != 0) options.is_sharded = loops > 1;
+        if (loops != 0) options.loops = static_cast<std::uint32_t>(loops);
         if (test_switch("WALRUS_SIM_OBJECT_STORE")) {
             options.gray_failure.reset();
             options.has_object_store = true;
-            options.workload =
-                seed % 4 == 3 ? WorkloadKind::kCompaction : WorkloadKind::kTransactions;
+            options.workloads.insert(seed % 4 == 3 ? WorkloadKind::kCompaction
+                                                   : WorkloadKind::kTransactions);
+            options.workloads.erase(WorkloadKind::kExpiry);
+            options.workloads.erase(WorkloadKind::kSpace);
         } else if (test_switch("WALRUS_SIM_QUEUE")) {
             options.gray_failure.reset();
             options.has_object_store = false;
             options.first_cluster_version = 0;
-            options.workload = WorkloadKind::kQueue;
+            options.workloads = {WorkloadKind::kQueue};
         }
         options.only_faults = testing::test_numbers("WALRUS_SIM_FAULTS");
         options.traces = test_switch("WALRUS_SIM_TRACE");
@@ -94,16 +99,15 @@ protected:
         simulated_ms_ += result.simulated_ms;
         for (const auto& [event, count] : result.counts) counts_[event] += count;
         if (!result.violation) return true;
-        const bool shrinks = !options.only_faults && !options.traces && !options.gray_failure;
+        const bool continues = test_switch("WALRUS_SIM_KEEP_GOING");
+        const bool shrinks =
+            !options.only_faults && !options.traces && !options.gray_failure && !continues;
         ADD_FAILURE() << fmt::format(
-            "seed {} ({}): {}\nreplay: {}{}", seed,
-            options.gray_failure
-                ? kGrayFailureNames.at(static_cast<std::size_t>(*options.gray_failure))
-                : kWorkloadNames.at(static_cast<std::size_t>(options.workload)),
-            *result.violation, replay_command,
+            "seed {} ({}): {}\nreplay: {}{}", seed, describe(options), *result.violation,
+            replay_command,
             shrinks ? "\n  fewest faults: WALRUS_SIM_FAULTS=" + necessary_faults(options, result)
                     : "");
-        return false;
+        return continues;
     }
 
     std::uint64_t cpu_s() const {
@@ -119,6 +123,11 @@ protected:
                    seeds_, first, elapsed_s(), cpu_ms / static_cast<double>(seeds_),
                    simulated_ms_ / seeds_ / 1'000);
         std::fflush(stdout);
+    }
+
+    static void print_unreached_marks() {
+        for (const auto& [name, count] : coverage_marks())
+            if (count == 0) fmt::print("never reached: {}\n", name);
     }
 
     std::uint64_t seeds() const { return seeds_; }
@@ -144,44 +153,98 @@ TEST_F(SimBroker, BrokersKeepTheirInvariantsUnderEveryFault) {
     while (run_seed(first + seeds()) && seeds() < max_seeds && cpu_s() < max_s) continue;
     print_progress(first);
     for (const auto& [event, count] : counts()) fmt::print("{:>10} {}\n", count, event);
+    print_unreached_marks();
+}
+
+// Either the operations of a route that the seeds must draw, or the reason why they draw none.
+struct AdminRoute {
+    std::vector<std::string_view> drawn;
+    std::string_view omission = {};
+};
+
+const std::map<std::string, AdminRoute> kAdminRoutes = {
+    {"/v1/nodes/*/*", {{"drain", "undrain", "remove", "scrub"}}},
+    {"/v1/topics/*/*", {{"transfer"}, "unclean-seal and advance-cursor give up records"}},
+    {"/v1/controller/transfer", {{"transfer"}}},
+    {"/v1/cluster/version/hold", {{"version-hold"}}},
+    {"/v1/cluster/version/release", {{"version-release"}}},
+    {"/v1/repair", {{"repair"}}},
+    {"/v1/object-store/check", {{"object-store-check"}}},
+    {"/v1/object-store/checkpoint", {{"object-store-checkpoint"}}},
+    {"/v1/object-store/release-earlier", {{"object-store-release-earlier"}}},
+    {"/v1/object-store/reinitialize", {{}, "no fault empties the bucket"}},
+    {"/v1/object-store/take-back", {{}, "only one cluster runs at a time"}},
+    {"/v1/access", {{}, "it edits the same metadata entry in the same way as CreateAcls"}},
+};
+
+TEST(SimOperator, EveryAdminRouteThatChangesStateIsDrawnOrHasAReason) {
+    const std::vector<std::string> routes = node::AdminServer::changing_routes();
+    for (const std::string& route : routes) {
+        ASSERT_TRUE(kAdminRoutes.contains(route)) << route;
+        EXPECT_FALSE(kAdminRoutes.at(route).drawn.empty() &&
+                     kAdminRoutes.at(route).omission.empty())
+            << route;
+    }
+    EXPECT_EQ(routes.size(), kAdminRoutes.size());
+}
+
+// They include a successful request of every Kafka API.
+std::set<std::string_view> required_events() {
+    std::set<std::string_view> events = {"reads from followers",
+                                         "limited links",
+                                         "disk stalls",
+                                         "epochs bumped by EndTxn",
+                                         "transactions committed",
+                                         "transactions aborted",
+                                         "zombies fenced",
+                                         "transactional offsets read",
+                                         "aborted records found hidden",
+                                         "a retried batch is recognized",
+                                         "classic assignments",
+                                         "KIP-848 assignments",
+                                         "offset commits acknowledged",
+                                         "stale commits rejected",
+                                         "superseded records found removed",
+                                         "tombstones found removed",
+                                         "offsets expired",
+                                         "producer ids expired",
+                                         "transactional ids expired",
+                                         "queue records confirmed",
+                                         "dead letters",
+                                         "audited records found",
+                                         "audited records found deleted",
+                                         "incremental fetches",
+                                         "text records taken",
+                                         "writes rejected by a full disk",
+                                         "admin pages",
+                                         "brokers added",
+                                         "brokers lost",
+                                         "brokers decommissioned",
+                                         "clusters recovered",
+                                         "clusters restored",
+                                         "checkpoints restored",
+                                         "partitions with remote history",
+                                         "rollbacks accepted",
+                                         "rollbacks rejected",
+                                         "frames checked for an older release"};
+    for (const protocol::kafka::Api& api : protocol::kafka::kApis) events.insert(api.name);
+    for (const auto& [path, route] : kAdminRoutes)
+        events.insert(route.drawn.begin(), route.drawn.end());
+    return events;
 }
 
 // A run in which nothing happens proves nothing.  The seeds here depend neither on the environment
 // nor on the speed of the machine, and the test ends as soon as every event has occurred.
 TEST_F(SimBroker, TheSeedsProduceEveryRequiredEvent) {
     constexpr std::uint64_t kLastSeed = 300;
-    std::set<std::string_view> missing = {"reads from followers",
-                                          "limited links",
-                                          "disk stalls",
-                                          "epochs bumped by EndTxn",
-                                          "transactions committed",
-                                          "transactions aborted",
-                                          "zombies fenced",
-                                          "transactional offsets read",
-                                          "aborted records found hidden",
-                                          "retried batches recognized",
-                                          "classic assignments",
-                                          "KIP-848 assignments",
-                                          "offset commits acknowledged",
-                                          "stale commits rejected",
-                                          "superseded records found removed",
-                                          "tombstones found removed",
-                                          "offsets expired",
-                                          "producer ids expired",
-                                          "transactional ids expired",
-                                          "queue records confirmed",
-                                          "dead letters",
-                                          "topic operations accepted",
-                                          "checkpoints restored",
-                                          "partitions with remote history",
-                                          "rollbacks accepted",
-                                          "rollbacks rejected",
-                                          "frames checked for an older release"};
+    std::set<std::string_view> missing = required_events();
     for (std::uint64_t seed = 1; seed <= kLastSeed && !missing.empty(); ++seed) {
         const SimulationResult result = replayable_run(options_for_seed(seed));
         ASSERT_EQ(result.violation.value_or(""), "") << "replay: " << replay_command;
         for (const auto& [event, count] : result.counts)
             if (missing.erase(event) > 0) fmt::print("first at seed {}: {}\n", seed, event);
+        for (const auto& [name, count] : coverage_marks())
+            if (count > 0) missing.erase(name);
     }
     for (const std::string_view event : missing)
         ADD_FAILURE() << "no seed up to " << kLastSeed << " has the event: " << event;
@@ -190,7 +253,7 @@ TEST_F(SimBroker, TheSeedsProduceEveryRequiredEvent) {
 TEST_F(SimBroker, AShareGroupWithoutFaultsRedeliversNothingAcrossSegmentRolls) {
     const std::uint64_t seed = testing::test_seed();
     SimulationResult result =
-        simulate({.seed = seed, .workload = WorkloadKind::kQueue, .mean_fault_interval_ms = 0});
+        simulate({.seed = seed, .workloads = {WorkloadKind::kQueue}, .mean_fault_interval_ms = 0});
     EXPECT_EQ(result.violation.value_or(""), "") << "seed " << seed;
     EXPECT_GT(result.counts["queue records confirmed"], 200U) << "seed " << seed;
     EXPECT_EQ(result.counts["queue records redelivered after a fault"], 0U) << "seed " << seed;
@@ -199,7 +262,7 @@ TEST_F(SimBroker, AShareGroupWithoutFaultsRedeliversNothingAcrossSegmentRolls) {
 TEST_F(SimBroker, TheSameSeedIsTheSameRun) {
     const std::uint64_t first = testing::test_seed();
     std::uint64_t previous = 0;
-    for (std::uint64_t i = 0; i < kWorkloadNames.size(); ++i) {
+    for (std::uint64_t i = 0; i < test_number("WALRUS_SIM_SEEDS", 8); ++i) {
         const SimulationOptions options = options_for_seed(first + i);
         const std::uint64_t fingerprint = replayable_run(options).fingerprint;
         EXPECT_EQ(simulate(options).fingerprint, fingerprint) << "seed " << options.seed;
@@ -219,6 +282,7 @@ TEST_F(SimBroker, Soak) {
         print_at_s += 30;
     }
     print_progress(first);
+    print_unreached_marks();
 }
 
 }  // namespace

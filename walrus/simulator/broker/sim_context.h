@@ -29,11 +29,22 @@ public:
     testing::SimSchedule& schedule() { return schedule_; }
     Random& random() { return random_; }
     std::uint64_t now_ms() const { return schedule_.now_ns() / testing::kMsNs; }
+    std::int64_t wall_ms() const {
+        return static_cast<std::int64_t>(testing::SimClock::kStartWallMs + now_ms());
+    }
     // Returns a random number in [min, max].
     std::uint64_t between(std::uint64_t min, std::uint64_t max) {
         return min + random_.below(max - min + 1);
     }
     bool one_in(std::uint64_t count) { return random_.chance(1, count); }
+    // Returns a copy of a random element.  `choices` must not be empty.
+    template <class Choices>
+    auto pick(const Choices& choices) {
+        return choices[random_.below(choices.size())];
+    }
+    std::int32_t index_below(std::int32_t count) {
+        return static_cast<std::int32_t>(random_.below(static_cast<std::uint64_t>(count)));
+    }
 
     void after_ms(std::uint64_t delay_ms, std::function<void()> action);
     // Advances time until `done` returns true.  Returns false after `timeout_ms`, or as soon as an

@@ -14,7 +14,7 @@ std::string violation_with(Mutant mutant, GrayFailure failure, std::uint64_t see
     const SimulationResult result = simulate({.seed = seed,
                                               .gray_failure = failure,
                                               .brokers = seed % 2 == 0 ? 5U : 3U,
-                                              .is_sharded = seed / 2 % 2 == 1});
+                                              .loops = seed / 2 % 2 == 1 ? 3U : 1U});
     cluster::active_mutant = Mutant::kNone;
     return result.violation.value_or("");
 }

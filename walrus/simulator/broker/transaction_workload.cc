@@ -10,7 +10,8 @@ namespace walrus::broker_sim {
 TransactionWorkload::TransactionWorkload(BrokerCluster& cluster)
     : cluster_(cluster), context_(cluster.context()) {
     constexpr std::int32_t kPartitions = TransactionChecker::kOffsetPartitions;
-    broker::TopicSpec topic{"orders", kPartitions, 3, {{"walrus.segment.records", "40"}}};
+    broker::TopicSpec topic{
+        "orders", kPartitions, cluster.replicas(), {{"walrus.segment.records", "40"}}};
     CheckedPartition::Options options{[this] { return SimRecord{.key = std::to_string(++keys_)}; },
                                       500};
     if (context_.one_in(4)) {

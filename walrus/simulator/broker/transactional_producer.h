@@ -28,24 +28,18 @@ public:
     bool is_idle() const;
 
 private:
-    using Coordinator = broker::TransactionCoordinator;
-    using Operation = std::function<void(Coordinator&, const Coordinator::Done&)>;
-    struct Response {
-        ErrorCode error = ErrorCode::kNone;
-        broker::Transactor who = {};
-        bool has_version_2 = false;
-    };
-    struct Request {
-        std::string_view name;
-        Operation operation;
-        std::function<void(const Response&)> on_success;
-        bool commits = false;
-    };
-
     // Sends the request to the coordinator until it succeeds.  Stops the producer if it is
     // rejected.
-    void send(const Request& request);
-    void on_response(const Request& request, const Response& response, bool was_fenced);
+    template <class Request>
+    void send(const Request& request, const SendOptions& options,
+              const std::function<void(const ResponseOf<Request>&)>& on_success,
+              bool commits = false);
+    // Checks a final response.  Returns true if the request has succeeded.
+    bool check_response(std::string_view api, ErrorCode error, bool was_fenced, bool commits);
+    // Returns the versions of EndTxn and TxnOffsetCommit that belong to the producer's protocol.
+    SendOptions protocol_versions() const {
+        return uses_version_2_ ? SendOptions{5} : SendOptions{0, 4};
+    }
     // Runs `step` after a short pause, or sometimes after one that exceeds the transaction timeout.
     void think(void (TransactionalProducer::*step)());
 
@@ -57,8 +51,9 @@ private:
     void produce();
     void add_offsets();
     void end();
-    void on_produced(const broker::AppendResult& result, bool was_fenced);
+    void on_produced(const ProduceResult& result, bool was_fenced);
 
+    BrokerCluster& cluster_;
     SimContext& context_;
     TransactionChecker& checker_;
     std::deque<CheckedPartition>& partitions_;

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "walrus/base/coverage_mark.h"
 #include "walrus/base/log.h"
 
 namespace walrus::member {
@@ -42,6 +43,7 @@ void ReplicaMover::check_target(const Copy& copy) {
 }
 
 void ReplicaMover::pause_for_space() {
+    reached<"a move between disks waits for space">();
     log(LogLevel::kWarn,
         fmt::format("pausing the moves to {}, because its disk has too little free space; free "
                     "some, or move the partitions back",
@@ -168,6 +170,7 @@ void ReplicaMover::on_durable(std::uint64_t ticket) {
 }
 
 void ReplicaMover::finish_copy(const Copy& copy) {
+    reached<"a replica is copied to another disk">();
     if (copy.sealed_end.length > 0 && !is_whole(copy.copied, copy.sealed_end))
         return on_read_failure(copy.key,
                                {Errc::kCorruption, "its records do not have the segment's hash"});
@@ -182,6 +185,7 @@ void ReplicaMover::cancel() {
 }
 
 void ReplicaMover::on_read_failure(SegmentKey key, const Error& error) {
+    reached<"a move between disks cannot read">();
     if (error.code == Errc::kNoSpace) return pause_for_space();
     cancel();
     // A corrupt replica is rebuilt from another broker, in the partition's home.

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "walrus/base/coverage_mark.h"
 #include "walrus/base/log.h"
 #include "walrus/cluster/member/joining/voter_changes.h"
 #include "walrus/cluster/metadata/removed_brokers.h"
@@ -188,6 +189,7 @@ void Decommissioner::finish(NodeId broker, Job& job) {
 }
 
 void Decommissioner::roll_back(const cluster::Node& broker, Job& job) {
+    reached<"a decommission is rolled back">();
     if (job.is_accepted) {
         context_.segments.repair_planner().set_decommissioning(broker.id, false);
         if (broker.state == NodeState::kDraining && !job.was_draining)

@@ -7,6 +7,7 @@
 #include <ranges>
 #include <vector>
 
+#include "walrus/base/coverage_mark.h"
 #include "walrus/base/log.h"
 #include "walrus/cluster/metadata/output_status.h"
 #include "walrus/cluster/metadata/placement.h"
@@ -115,6 +116,7 @@ bool UncleanSealer::seal_last_segment(const cluster::Topic& topic) {
 }
 
 bool UncleanSealer::discard_lost_segments(const cluster::Topic& topic) {
+    reached<"an unclean seal looks for lost segments">();
     for (const auto& [number, segment] : topic.segments) {
         if (!has_no_live_replica(context_.state, segment)) continue;
         needs_upgrade_ = context_.state.cluster_version() < cluster::kClusterVersion7;

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "walrus/base/coverage_mark.h"
 #include "walrus/base/log.h"
 #include "walrus/base/wire.h"
 #include "walrus/cluster/segments/repair/missing_replicas.h"
@@ -181,6 +182,7 @@ void Scrubber::on_reply(const ScrubReply& reply) {
 }
 
 void Scrubber::finish_pass() {
+    reached<"a scrub pass ends">();
     position_ = {.started_ms = position_.started_ms, .completed_ms = parts_.loop.wall_ms()};
     save_at_ms_ = 0;
     const ScrubCounts& counts = counters_.pass;

@@ -30,7 +30,7 @@ void Shard::open(SegmentHostOptions options, StoreParts parts, ReplicaPlacement&
         std::move(options),
         StoreContext{options_, loop_, jobs_, state_, [this] { work(); }, waker()}, std::move(parts),
         placement);
-    set_parts({self, &state_, segments_.get(), wake_.get(), &trace_});
+    set_parts({&loop_, self, &state_, segments_.get(), wake_.get(), &trace_});
 }
 
 void Shard::start(ShardUpdate metadata) {

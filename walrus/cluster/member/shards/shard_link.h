@@ -27,7 +27,6 @@ struct ShardOptions {
     std::vector<net::Loop*> loops = {};
     // The peer connections of each of `loops`.  Without them, all frames pass the main loop.
     std::vector<net::LoopPeers*> peers = {};
-    bool loops_have_threads = true;  // False if one thread runs all loops, as in a simulation.
 };
 
 // The references are valid for as long as the member exists.

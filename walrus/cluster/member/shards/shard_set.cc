@@ -25,9 +25,9 @@ std::uint32_t further_shards(const ShardOptions& options) {
 }  // namespace
 
 struct ShardSet::Handle {
-    Handle(net::Loop& main, net::Loop& own, bool has_own_thread)
+    Handle(net::Loop& main, net::Loop& own)
         : loop(own),
-          has_thread(has_own_thread),
+          has_own_loop(&own != &main),
           to_shard(std::make_shared<net::Mailbox>(main, own)),
           to_main(std::make_shared<net::Mailbox>(own, main)) {}
 
@@ -41,15 +41,15 @@ struct ShardSet::Handle {
                 to_main->flush();
             });
         std::future<void> done = task->get_future();
-        if (has_thread)
-            loop.post([task] { (*task)(); });
+        if (has_own_loop)
+            loop.dispatch([task] { (*task)(); });
         else
             (*task)();
         return done;
     }
 
     net::Loop& loop;
-    const bool has_thread;
+    const bool has_own_loop;
     const std::shared_ptr<net::Mailbox> to_shard;
     const std::shared_ptr<net::Mailbox> to_main;
     std::unique_ptr<Shard> shard;  // Only `loop` may use the shard.
@@ -89,8 +89,7 @@ ShardSet::ShardSet(Parts parts)
         const bool has_loops = !options.loops.empty();
         loops.push_back(has_loops ? options.loops[i % options.loops.size()] : &parts_.loop);
         peers.push_back(options.peers.empty() ? nullptr : options.peers[i % options.peers.size()]);
-        shards_.push_back(std::make_unique<Handle>(parts_.loop, *loops.back(),
-                                                   has_loops && options.loops_have_threads));
+        shards_.push_back(std::make_unique<Handle>(parts_.loop, *loops.back()));
         shards_.back()->number = size();
     }
     router_.emplace(std::move(loops), std::move(peers), parts_.transport, map_,

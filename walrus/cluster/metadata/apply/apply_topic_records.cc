@@ -3,6 +3,7 @@
 #include <set>
 #include <utility>
 
+#include "walrus/base/defect.h"
 #include "walrus/cluster/metadata/apply/apply.h"
 #include "walrus/cluster/metadata/segment_list.h"
 #include "walrus/cluster/metadata/start_offset.h"
@@ -72,6 +73,21 @@ public:
         CommandResult result{.topic = record_.id, .partitions = std::move(changed_)};
         if (record_.partitions.empty()) data_.topic_records.erase(name_);
         return result;
+    }
+
+    // Implements the two deliberate defects that treat an existing topic as a leftover.
+    CommandResult overwrite(const AddTopic& command) {
+        if (defect_on(Defect::kCreationDropsPartitions) && record_.remaining_work() == 0) {
+            while (record_.partitions.size() > command.growth.partition_count) delete_last();
+            record_.partition_count = record_.prepared_count =
+                static_cast<std::uint32_t>(record_.partitions.size());
+            return finish_slice();
+        }
+        for (std::uint32_t i = 1;
+             i < record_.partition_count && defect_on(Defect::kRefusedCreationOverwrites); ++i)
+            partition(i).config.retention = command.config.retention;
+        data_.reserved_partitions += missing_partitions(record_);
+        return {.outcome = Outcome::kAlreadyExists, .topic = record_.id};
     }
 
 private:
@@ -185,6 +201,10 @@ CommandResult apply_body(ClusterData& data, Index index, const AddTopic& command
     if (version_state(data).current < kClusterVersion7) return rejected(Outcome::kWrongState);
     if (!is_record_name(command.name) || !is_record_config(command.config))
         return rejected(Outcome::kInvalid);
+    if ((defect_on(Defect::kCreationDropsPartitions) ||
+         defect_on(Defect::kRefusedCreationOverwrites)) &&
+        find_record(data, command.name) != nullptr)
+        return TopicEditor(data, index, command.name).overwrite(command);
     if (const auto taken = data.topic_ids.find(command.name); taken != data.topic_ids.end())
         return {.outcome = Outcome::kAlreadyExists, .topic = taken->second};
     if (data.topic_records.size() >= command.max_topics) return rejected(Outcome::kLimit);
@@ -241,6 +261,7 @@ CommandResult apply_body(ClusterData& data, Index index, const RemoveTopic& comm
 CommandResult apply_body(ClusterData& data, Index index, const ContinueTopic& command) {
     const Topic* const first = first_partition(data, command.topic);
     if (first == nullptr) return rejected(Outcome::kNotFound);
+    if (defect_on(Defect::kAlterLeftUnfinished)) data.topic_records[first->name].outdated_count = 0;
     return TopicEditor(data, index, first->name).finish_slice(command.segments);
 }
 

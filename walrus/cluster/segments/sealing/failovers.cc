@@ -4,6 +4,7 @@
 #include <tuple>
 #include <vector>
 
+#include "walrus/base/coverage_mark.h"
 #include "walrus/cluster/metadata/reassignment.h"
 
 namespace walrus::cluster {
@@ -240,6 +241,7 @@ void Failovers::continue_seal(const Topic& topic, Failover& failover, Output& ou
 
 bool Failovers::propose_unclean(const Topic& topic, const SealCoordinator& coordinator,
                                 Output& out) {
+    reached<"a segment is sealed uncleanly">();
     auto unclean = lost_ends_.settle(topic.last(), coordinator, ticks_);
     if (!unclean) return false;
     unclean->wall_ms = wall_ms_;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "walrus/base/coverage_mark.h"
 #include "walrus/cluster/segments/message_fields.h"
 
 namespace walrus::cluster {
@@ -55,6 +56,7 @@ void TailCopier::continue_at(std::uint64_t position, Output& out) {
 }
 
 void TailCopier::read_piece(std::uint64_t max_bytes, Output& out) {
+    reached<"a failover copies the tail of a segment">();
     step_ = Step::kReading;
     ++reads_;
     probes_.reset();

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "walrus/base/coverage_mark.h"
+#include "walrus/base/defect.h"
 #include "walrus/broker/partition/fetch_gaps.h"
 
 namespace walrus::node::kafka {
@@ -284,12 +286,15 @@ bool FetchRound::take_records(FetchEntry& entry, PartitionRead& read) {
                      batches.size_bytes <= read.granted_bytes && entry.gap_bytes == 0))
         return true;
     // Only the first batch may exceed max_bytes.  librdkafka rejects a response that is too large.
-    if (bytes.found > 0 && batches.size_bytes > bytes.left) {
+    if (bytes.found > 0 && batches.size_bytes > bytes.left &&
+        !defect_on(Defect::kFetchExceedsMaxBytes)) {
+        reached<"a batch does not fit into a fetch">();
         bytes.ready += std::exchange(bytes.left, 0);
         return false;
     }
     const Offset end = visible_end(fetch_.request, batches);
     if (!fetch_.memory.admit(batches.size_bytes, batches.end >= end)) {
+        reached<"a fetch runs out of memory">();
         flags.is_out_of_memory = !fetch_.memory.is_empty();
         return is_void_ = true;
     }
@@ -328,6 +333,7 @@ bool FetchRound::skip_gap(FetchEntry& entry, Offset end, std::uint64_t read_byte
 }
 
 bool FetchRound::redirect(FetchEntry& entry, const PartitionRead& read) {
+    reached<"a fetch is redirected">();
     entry.stays_with_leader =
         read.is_leader && !redirections_.admit(entry.topic->name, entry.asked.index,
                                                entry.asked.fetch_offset, service_.loop.now_ms());
@@ -341,6 +347,7 @@ void FetchRound::fail(FetchEntry& entry, ErrorCode error) {
 }
 
 void FetchRound::send_away(FetchEntry& entry, broker::BrokerId replica) {
+    reached<"a follower sends a consumer away">();
     if (entry.found.size_bytes == 0 && entry.gap_bytes == 0)
         entry.found = {.index = entry.asked.index, .preferred_replica = replica};
     fetch_.flags.has_error = true;

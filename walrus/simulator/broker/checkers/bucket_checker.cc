@@ -5,18 +5,20 @@
 #include "walrus/broker/remote/object_format.h"
 #include "walrus/broker/remote/restore.h"
 #include "walrus/broker/topics/topic_names.h"
+#include "walrus/simulator/broker/operator/admin_client.h"
 
 namespace walrus::broker_sim {
 namespace {
 
-// Adds the committed records of one extent to `range`.
+// Verifies one extent.  If `decodes` is true, it adds the committed records to `range`.
 Status read_extent(objectstore::ObjectStore& store, cluster::TopicId topic,
-                   const cluster::RemoteLog& log, const cluster::Extent& extent,
+                   const cluster::RemoteLog& log, const cluster::Extent& extent, bool decodes,
                    FetchedRange& range) {
     const auto bytes = store.get(broker::object_key(extent.object),
                                  objectstore::ByteRange{extent.position, extent.size_bytes()});
     if (!bytes) return bytes.error();
     WALRUS_RETURN_IF_ERROR(broker::verify_extent(*bytes, topic, extent));
+    if (!decodes) return {};
     const std::string_view all = *bytes;
     broker::FetchedBatches fetched;
     fetched.pieces = {as_bytes(all.substr(0, extent.batch_bytes))};
@@ -92,14 +94,16 @@ Status BucketChecker::restore(broker::CheckpointId id) {
         const cluster::RemoteLog* const log = data.remote_log(topic_id);
         if (log == nullptr) continue;
         for (const auto& [base, extent] : log->extents)
-            WALRUS_RETURN_IF_ERROR(read_extent(reader, topic_id, *log, extent, partition.range));
+            WALRUS_RETURN_IF_ERROR(read_extent(reader, topic_id, *log, extent,
+                                               partitions_.contains(topic.name), partition.range));
     }
     return {};
 }
 
 void BucketChecker::check(const Restored& restored) {
     // The checkpoint began before the topic was complete.
-    if (restored.size() < partitions_.size()) return;
+    for (const auto& [name, checker] : partitions_)
+        if (!restored.contains(name)) return;
     context_.count("checkpoints restored");
     TransactionFates fates;
     for (const auto& [name, checker] : partitions_)
@@ -110,6 +114,7 @@ void BucketChecker::check(const Restored& restored) {
                           transaction->number);
     for (TransactionChecker* const checker : transactions_) {
         for (const auto& [name, partition] : restored) {
+            if (!name.starts_with(checker->topic())) continue;
             const auto found = partition.offsets.find(checker->transactional_id());
             const std::uint64_t offset = found == partition.offsets.end() ? 0 : found->second;
             // A restore lowers an offset that lies beyond the end of its partition.
@@ -118,23 +123,26 @@ void BucketChecker::check(const Restored& restored) {
     }
 }
 
-std::string BucketChecker::finish(BrokerCluster& cluster) {
+std::string BucketChecker::check_checkpoints(BrokerCluster& cluster) {
     if (!checkpoints_before_finish_) checkpoints_before_finish_ = restored_.size();
-    if (restored_.size() == *checkpoints_before_finish_) return "no checkpoint completes";
-    if (!std::exchange(is_checked_, true)) {
-        for (const Restored& restored : restored_) check(restored);
-        for (const auto& [id, topic] : cluster.host(1).member().state().data().topics)
-            if (topic.has_remote_history) context_.count("partitions with remote history");
+    if (restored_.size() < *checkpoints_before_finish_ + 2) return "no checkpoint completes";
+    for (const Restored& restored : restored_) check(restored);
+    for (const auto& [id, topic] : cluster.first_member().member().state().data().topics)
+        if (topic.has_remote_history) context_.count("partitions with remote history");
+    return "";
+}
+
+std::string BucketChecker::finish(BrokerCluster& cluster) {
+    BrokerHost& host = cluster.first_member();
+    const std::vector<std::string> topics = host.broker().topic_names();
+    if (context_.now_ms() >= next_deletion_ms_) {
+        next_deletion_ms_ = context_.now_ms() + 1'000;
+        for (const std::string& topic : topics)
+            host.broker().delete_topic(topic, [](const Status&) {});
+        call_admin(context_, host, "object-store-release-earlier");
     }
-    broker::ClusterBroker& broker = cluster.host(1).broker();
-    if (const std::vector<std::string> topics = broker.topic_names(); !topics.empty()) {
-        if (context_.now_ms() >= next_deletion_ms_) {
-            next_deletion_ms_ = context_.now_ms() + 1'000;
-            broker.delete_topic(topics.front(), [](const Status&) {});
-        }
-        return "a topic is not deleted";
-    }
-    if (!cluster.host(1).member().state().data().objects.empty()) return "an object is not deleted";
+    if (!topics.empty()) return "a topic is not deleted";
+    if (!host.member().state().data().objects.empty()) return "an object is not deleted";
     return sound_.list(broker::kObjectsFolder, "")->names.empty() ? "" : "an orphan is not deleted";
 }
 

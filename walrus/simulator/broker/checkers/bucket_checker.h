@@ -26,8 +26,10 @@ public:
     void watch(const broker::TopicPartition& partition, RecordChecker& checker);
     void watch(TransactionChecker& checker) { transactions_.push_back(&checker); }
 
-    // Waits for another checkpoint, checks all of them, deletes the topics, and waits until the
-    // bucket has no records.  Returns what it still waits for, or "" when it has finished.
+    // These return what they still wait for, or "" when they have finished.  The first waits for a
+    // checkpoint that begins after its first call, and checks all checkpoints.  The second deletes
+    // the topics, and waits until the bucket has no records.
+    std::string check_checkpoints(BrokerCluster& cluster);
     std::string finish(BrokerCluster& cluster);
 
 private:
@@ -54,7 +56,6 @@ private:
     // The keys that each manifest needs.
     std::map<std::string, std::set<std::string>> needed_;
     std::optional<std::size_t> checkpoints_before_finish_;
-    bool is_checked_ = false;
     std::uint64_t next_deletion_ms_ = 0;
 };
 

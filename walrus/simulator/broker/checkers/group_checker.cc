@@ -42,25 +42,28 @@ void GroupChecker::check_released(const std::string& owner, const PartitionSet& 
     }
 }
 
-void GroupChecker::serve_commit(BrokerHost& host, const broker::MemberIdentity& who,
-                                const PartitionSet& partitions, const Respond<ErrorCode>& respond) {
-    const CommitOrder order{host.member().metadata_facts().term, commits_.size()};
-    commits_.push_back(order);
-    std::vector<broker::OffsetCommit> offsets;
+void GroupChecker::commit(ClientConnection& coordinator, std::int16_t min_version,
+                          const broker::MemberIdentity& who, const PartitionSet& partitions,
+                          const std::function<void(ErrorCode)>& done) {
+    const std::size_t offset = commits_.size();
+    commits_.push_back({context_.now_ms(), cluster_.highest_term()});
+    wire::OffsetCommitRequest request{group_,
+                                      who.generation,
+                                      who.member_id,
+                                      who.instance_id,
+                                      -1,
+                                      {{topic_, {}, cluster_.topic_id(topic_)}}};
     bool is_stale = false;
     for (const std::int32_t partition : partitions) {
-        offsets.push_back(
-            {topic_,
-             partition,
-             {.offset = Offset{order.second}, .commit_time_ms = host.loop().wall_ms()}});
+        request.topics[0].partitions.push_back({partition, static_cast<std::int64_t>(offset)});
         is_stale |= has_lost(who, partition);
     }
-    const auto on_result = [this, who, partitions, order, is_stale, respond,
-                            broker = host.id()](ErrorCode error) {
+    const auto on_result = [=, this, &coordinator](ErrorCode error, const auto&) {
+        const NodeId broker = commits_[offset].broker = coordinator.broker();
         context_.trace("group '{}': broker {} commits offset {} of {} in generation {}: {}", group_,
-                       broker, order.second, who.member_id, who.generation,
+                       broker, offset, who.member_id, who.generation,
                        protocol::kafka::error_name(error));
-        respond(error);
+        done(error);
         if (error != ErrorCode::kNone) {
             if (is_stale) context_.count("stale commits rejected");
             return;
@@ -71,9 +74,16 @@ void GroupChecker::serve_commit(BrokerHost& host, const broker::MemberIdentity& 
                           broker, who.member_id, who.generation);
         context_.count("offset commits acknowledged");
         for (const std::int32_t partition : partitions)
-            acknowledged_[partition] = std::max(acknowledged_[partition], order);
+            acknowledged_[partition] = std::max(acknowledged_[partition], offset);
+        commits_[offset].acknowledged_ms = context_.now_ms();
     };
-    host.groups().commit(who, std::move(offsets), on_result);
+    coordinator.send(request, {min_version}, on_result);
+}
+
+bool GroupChecker::precedes(const Commit& first, const Commit& second) {
+    return first.acknowledged_ms < second.sent_ms ||
+           (first.broker != cluster::kNobody && first.broker != second.broker &&
+            cluster_.last_term_of(first.broker) < second.term);
 }
 
 bool GroupChecker::check_offsets() {
@@ -82,11 +92,11 @@ bool GroupChecker::check_offsets() {
     for (const auto& [partition, acknowledged] : acknowledged_) {
         const auto found = host->broker().offsets().committed(group_, topic_, partition);
         const std::uint64_t offset = found ? found->offset.value : 0;
-        if (offset >= commits_.size() || commits_[offset] < acknowledged)
+        if (offset >= commits_.size() || precedes(commits_[offset], commits_[acknowledged]))
             context_.fail("offset-lost",
                           "group '{}': broker {} has offset {} for partition {}, but offset {} was "
                           "acknowledged",
-                          group_, host->id(), offset, partition, acknowledged.second);
+                          group_, host->id(), offset, partition, acknowledged);
     }
     return true;
 }

@@ -38,18 +38,22 @@ public:
     // Checks that no member other than `owner` holds one of these partitions.
     void check_released(const std::string& owner, const PartitionSet& assigned);
 
-    // Commits new offsets for these partitions on `host`, as an OffsetCommit request does.  Checks
-    // that the request fails if the member had lost one of the partitions before it arrived.
-    void serve_commit(BrokerHost& host, const broker::MemberIdentity& who,
-                      const PartitionSet& partitions, const Respond<ErrorCode>& respond);
+    // Commits a new offset for these partitions.  Checks that the request fails if the member had
+    // lost one of the partitions before it was sent.
+    void commit(ClientConnection& coordinator, std::int16_t min_version,
+                const broker::MemberIdentity& who, const PartitionSet& partitions,
+                const std::function<void(ErrorCode)>& done);
     // Checks that the current coordinator has, for each partition, the last acknowledged offset or
     // a later one.  Returns false if there is no coordinator.
     bool check_offsets();
 
 private:
-    // Commits are ordered by their coordinator's Raft term, and then by their arrival.  The second
-    // number is also the offset that the commit stores.
-    using CommitOrder = std::pair<std::uint64_t, std::uint64_t>;
+    struct Commit {
+        std::uint64_t sent_ms = 0;
+        std::uint64_t term = 0;  // The highest Raft term at that time.
+        std::uint64_t acknowledged_ms = UINT64_MAX;
+        NodeId broker = cluster::kNobody;  // It is known once the request has ended.
+    };
     struct Holding {
         PartitionSet partitions;
         std::uint64_t session_end_ms = 0;
@@ -58,16 +62,19 @@ private:
     // Returns true if another owner has received the partition in a later generation.
     bool has_lost(const broker::MemberIdentity& who, std::int32_t partition);
 
+    // Returns true if `first` cannot have taken effect after `second`, which was acknowledged.
+    bool precedes(const Commit& first, const Commit& second);
+
     BrokerCluster& cluster_;
     SimContext& context_;
     const std::string group_;
     const std::string topic_;
     const std::int32_t partitions_;
     std::map<std::int32_t, std::map<std::int32_t, std::string>>
-        owners_;                               // By partition, generation.
-    std::map<std::string, Holding> holdings_;  // By owner.
-    std::vector<CommitOrder> commits_ = {{}};  // By offset.  Offset 0 stands for no commit.
-    std::map<std::int32_t, CommitOrder> acknowledged_;  // The latest commit of each partition.
+        owners_;                                              // By partition, generation.
+    std::map<std::string, Holding> holdings_;                 // By owner.
+    std::vector<Commit> commits_ = {{.acknowledged_ms = 0}};  // By offset.  Offset 0 is the first.
+    std::map<std::int32_t, std::size_t> acknowledged_;  // The latest commit of each partition.
 };
 
 }  // namespace walrus::broker_sim

@@ -20,17 +20,17 @@ void RecordChecker::write(PartitionWriter& writer, std::vector<SimRecord> record
         keys_[record.key].push_back(record.id);
     }
     writer.write(records, [this, &writer, first_id, count = records.size(), transaction,
-                           done = std::move(done)](const broker::AppendResult& result) {
-        if (is_acknowledged(result)) {
+                           done = std::move(done)](const ProduceResult& result) {
+        if (result.is_acknowledged()) {
             context_.count("batches acknowledged");
-            const std::uint64_t base = result.base_offset.value;
+            const std::uint64_t base = result.base_offset;
             if (std::exchange(acknowledged_ends_[&writer], base + count) > base)
                 context_.fail("record-order", "{}: offset {} precedes the producer's last batch",
                               name_, base);
             for (std::uint64_t i = 0; i < count; ++i) place(written_[first_id + i], base + i);
         } else if (transaction == nullptr) {
-            context_.fail("batch-rejected", "{}: an idempotent producer got the outcome {}", name_,
-                          static_cast<int>(result.outcome));
+            context_.fail("batch-rejected", "{}: an idempotent producer got {}", name_,
+                          wire::error_name(result.error));
         }
         done(result);
     });

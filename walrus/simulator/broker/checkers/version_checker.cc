@@ -29,9 +29,9 @@ constexpr std::array<char, 6> kCalls = {4, 4, 4, 5, 6, 8};
 constexpr char kCommandCodec = 4;
 constexpr std::array<std::size_t, 6> kCommands = {21, 21, 22, 22, 22, 27};
 constexpr char kSnapshotCodec = 4;
-constexpr std::array<std::string_view, 7> kEntryPrefixes = {
-    "cluster/version", "cluster/transactions", "cluster/id", "group/", "transaction/",
-    "producer/",       "cluster/rack/"};
+constexpr std::array<std::string_view, 9> kEntryPrefixes = {
+    "cluster/version", "cluster/transactions", "cluster/id", "group/",        "transaction/",
+    "producer/",       "cluster/rack/",        "configs/",   "cluster/origin"};
 }  // namespace released
 
 std::string too_new_in_segment_frame(std::string_view frame, std::size_t known_types) {

@@ -5,7 +5,24 @@
 namespace walrus::broker_sim {
 namespace {
 
-using SteppingDown = ScriptedCluster;
+std::uint64_t coordinator_resets = 0;
+
+class SteppingDown : public ScriptedCluster {
+protected:
+    SteppingDown() : ScriptedCluster(counting_resets()) {}
+
+private:
+    static BrokerSettings counting_resets() {
+        BrokerSettings settings;
+        settings.machine.tuning.broker = [](broker::ClusterBrokerOptions& options) {
+            options.coordinator_changed = [reset = options.coordinator_changed] {
+                ++coordinator_resets;
+                reset();
+            };
+        };
+        return settings;
+    }
+};
 
 TEST_F(SteppingDown, ACoordinatorThatHasJustSteppedDownDoesNotChangeAGroup) {
     BrokerHost& former = controller();
@@ -20,10 +37,10 @@ TEST_F(SteppingDown, ACoordinatorThatHasJustSteppedDownDoesNotChangeAGroup) {
     // Like a session timer that became due during the pause, this write runs after the successor's
     // frames, and before the event-loop iteration that applies them and resets the coordinator.
     const Awaited<Status> expired;
-    const std::uint64_t resets = context_.counts().at("coordinator resets");
-    former.loop().post([&] {
-        EXPECT_EQ(former.member().controller(), controller().id());
-        EXPECT_EQ(context_.counts().at("coordinator resets"), resets);
+    const std::uint64_t resets = coordinator_resets;
+    former.loop().post([&, successor = controller().id()] {
+        EXPECT_EQ(former.member().controller(), successor);
+        EXPECT_EQ(coordinator_resets, resets);
         former.broker().offsets().keep_group("g", "no members", expired.callback());
     });
     former.set_paused(false);
@@ -62,7 +79,9 @@ protected:
 private:
     static BrokerSettings with_frequent_snapshots() {
         BrokerSettings settings;
-        settings.member.snapshot_entries = kSnapshotEntries;
+        settings.machine.tuning.member = [](auto& member) {
+            member.snapshot_entries = kSnapshotEntries;
+        };
         return settings;
     }
 };

@@ -24,7 +24,7 @@ protected:
 private:
     static BrokerSettings with_short_expiration() {
         BrokerSettings settings;
-        settings.member.producer_id_expiration_ms = kExpirationMs;
+        settings.config.producer_id_expiration_ms = kExpirationMs;
         return settings;
     }
 };

@@ -78,9 +78,14 @@ protected:
             brokers[i] = static_cast<broker::BrokerId>((other().id() - 1 + i) % 3 + 1);
         cluster_.create_topic(
             {kTopic, 1, replicas, {{"walrus.durability", durability}}, {brokers}});
-        other().with_partition({kTopic, 0}, [this](broker::Partition* found) {
-            partition_ = dynamic_cast<broker::ClusterPartition*>(found);
-        });
+        std::vector<net::Loop*> loops = {&other().loop()};
+        for (ProcessLoop& each : other().platform().further_loops()) loops.push_back(&each);
+        const broker::PartitionRoute route =
+            other().broker().attach(loops, 0)->route(kTopic, 0).value();
+        const std::unique_ptr<broker::LoopBroker> owner =
+            other().broker().attach(loops, route.loop);
+        owner->catch_up();
+        partition_ = dynamic_cast<broker::ClusterPartition*>(owner->find(route));
         return step_until(
             [this] { return partition_ != nullptr && shard().producers(topic_id()) != nullptr; });
     }
@@ -116,9 +121,8 @@ protected:
 
 private:
     static BrokerSettings with_two_shards(BrokerSettings settings) {
-        settings.member.ring_size_bytes = settings.member.log_file_bytes = 256 << 10;
-        settings.is_sharded = settings.has_scripted_shards = true;
-        settings.member.shards.count = 2;
+        settings.config.loops = 3;
+        settings.config.shards = 2;
         return settings;
     }
 

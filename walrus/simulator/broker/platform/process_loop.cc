@@ -1,4 +1,4 @@
-#include "walrus/simulator/broker/process_loop.h"
+#include "walrus/simulator/broker/platform/process_loop.h"
 
 #include <utility>
 
@@ -12,6 +12,11 @@ ProcessLoop::ProcessLoop(SimContext& context, std::function<void()> after_work)
 void ProcessLoop::post(std::function<void()> work) {
     posted_.push_back(std::move(work));
     schedule_batch();
+}
+
+void ProcessLoop::dispatch(std::function<void()> work) {
+    posted_.push_back(std::move(work));
+    for (std::size_t left = posted_.size(); left > 0; --left) run_first();
 }
 
 net::TimerId ProcessLoop::after_ms(std::uint64_t delay_ms, std::function<void()> work) {
@@ -54,17 +59,21 @@ void ProcessLoop::schedule_batch() {
 }
 
 void ProcessLoop::run_batch() {
-    for (std::size_t left = posted_.size(); left > 0 && !is_paused_; --left) {
-        const std::function<void()> work = std::move(posted_.front());
-        posted_.pop_front();
-        work();
-    }
+    for (std::size_t left = posted_.size(); left > 0 && !is_paused_; --left) run_first();
     is_scheduled_ = false;
     after_work_();
     schedule_batch();
 }
 
+void ProcessLoop::run_first() {
+    const Scope scope(this);
+    const std::function<void()> work = std::move(posted_.front());
+    posted_.pop_front();
+    work();
+}
+
 void ProcessLoop::fire(net::TimerId timer) {
+    const Scope scope(this);
     if (const auto due = timers_.extract(timer)) due.mapped()();
 }
 

@@ -1,4 +1,4 @@
-#include "walrus/simulator/broker/uplink.h"
+#include "walrus/simulator/broker/platform/uplink.h"
 
 #include <algorithm>
 

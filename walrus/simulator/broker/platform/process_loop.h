@@ -15,9 +15,12 @@ namespace walrus::broker_sim {
 class ProcessLoop final : public net::Loop {
 public:
     // Calls `after_work` after each batch of work.
-    ProcessLoop(SimContext& context, std::function<void()> after_work);
+    explicit ProcessLoop(
+        SimContext& context, std::function<void()> after_work = [] {});
 
     void post(std::function<void()> work) override;
+    // Runs the posted work and then `work` immediately, even if the loop is paused.
+    void dispatch(std::function<void()> work) override;
     net::TimerId after_ms(std::uint64_t delay_ms, std::function<void()> work) override;
     void cancel(net::TimerId timer) override;
     std::uint64_t now_ms() const override { return context_.now_ms(); }
@@ -33,6 +36,7 @@ private:
     void schedule_batch();
     // Runs the work that was posted before this call.
     void run_batch();
+    void run_first();
     // Runs the timer's work unless the timer was cancelled.
     void fire(net::TimerId timer);
 

@@ -7,10 +7,10 @@
 #include <string>
 #include <string_view>
 
-#include "walrus/net/loop.h"
-#include "walrus/net/peers/transport.h"
+#include "walrus/net/peers/peer_transport.h"
+#include "walrus/simulator/broker/platform/process_loop.h"
+#include "walrus/simulator/broker/platform/uplink.h"
 #include "walrus/simulator/broker/sim_context.h"
-#include "walrus/simulator/broker/uplink.h"
 #include "walrus/testing/sim_network.h"
 
 namespace walrus::broker_sim {
@@ -24,8 +24,9 @@ public:
     explicit PeerNetwork(SimContext& context);
 
     static std::string address_of(net::PeerId broker);
-    // Returns the transport of a broker's process.  It receives on `loop` until it is destroyed.
-    std::unique_ptr<net::Transport> attach(net::PeerId self, net::Loop& loop);
+    // Returns the transport of a broker's process.  It receives on `loop` once it has an identity.
+    std::unique_ptr<net::PeerTransport> listen(net::PeerId self, ProcessLoop& loop,
+                                               std::function<void(const net::PeerEvent&)> on_event);
     // Drops the frames that the current process of `broker` sends from now on.
     void silence(net::PeerId broker);
     // Notifies the brokers that can reach `broker` that its process has exited.
@@ -41,6 +42,9 @@ public:
 
 private:
     class Endpoint;
+
+    // Returns the endpoint of `to` if a connection from `from` would get through, or else null.
+    Endpoint* reachable(net::PeerId from, net::PeerId to);
 
     SimContext& context_;
     testing::SimNetwork links_;

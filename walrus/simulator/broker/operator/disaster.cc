@@ -1,0 +1,61 @@
+#include "walrus/simulator/broker/operator/disaster.h"
+
+#include "walrus/recovery/recovery.h"
+
+namespace walrus::broker_sim {
+
+Disaster::Disaster(BrokerCluster& cluster) : cluster_(cluster) {
+    SimContext& context = cluster.context();
+    const auto wait = [&](std::uint64_t duration_ms) {
+        context.run_until([] { return false; }, duration_ms);
+    };
+    const std::vector<BrokerHost*> members = cluster.members();
+    const bool can_recover = members.size() == cluster.replicas() && members.size() > 1;
+    const bool restores = cluster.bucket() != nullptr && (!can_recover || context.one_in(2));
+    if (!restores && !can_recover) return;
+    wait(1'000);  // The slowest follower receives the last records.
+    BrokerHost* host = restores ? nullptr : context.pick(members);
+    for (BrokerHost* const each : members)
+        each == host ? each->crash(testing::CrashKind::kPower) : each->retire();
+    wait(4'000);  // The last frames and requests of the former cluster arrive.
+    cluster.forget_history();
+    context.trace("operator: {} the cluster", restores ? "restore" : "recover");
+    context.count(restores ? "clusters restored" : "clusters recovered");
+    if (restores) {
+        host = &cluster.add_host();
+        host->install(cluster::kMaxClusterVersion);
+        host->config().restore_from_object_store = true;
+    }
+    Status status = restores ? Status() : recover(*host);
+    if (status) status = host->start();
+    if (!status) {
+        context.fail("broker-failed", "the cluster does not come back: {}", status.error().message);
+        return;
+    }
+    for (CheckedPartition* const each : cluster.checked_partitions())
+        readers_.emplace_back(cluster, each->partition(), 200,
+                              [each](const FetchedRange& range) { each->checker().check(range); });
+}
+
+Status Disaster::recover(BrokerHost& survivor) {
+    recovery::BrokerDirectories directories{survivor.config().cluster_dir()};
+    for (const std::string& each : survivor.config().node_dirs())
+        if (each != survivor.config().node_dir()) directories.extra.push_back(each + "/cluster");
+    const auto outcome = recovery::recover(
+        survivor.disk(), {.brokers = {directories}, .confirm = [](const auto&) { return true; }});
+    return outcome ? Status() : outcome.error();
+}
+
+std::string Disaster::finish() {
+    for (std::size_t i = 0; i < readers_.size(); ++i) {
+        CheckedPartition& each = *cluster_.checked_partitions()[i];
+        if (readers_[i].position() < each.checker().known_end())
+            return fmt::format("only {} of the {} offsets of {}-{} have come back",
+                               readers_[i].position(), each.checker().known_end(),
+                               each.partition().topic, each.partition().partition);
+        each.checker().check_hidden_records();
+    }
+    return "";
+}
+
+}  // namespace walrus::broker_sim

@@ -1,0 +1,28 @@
+// Disaster: destroys a cluster that is at rest, and brings its records back as the manual says.
+#pragma once
+
+#include <deque>
+
+#include "walrus/simulator/broker/checked_partition.h"
+#include "walrus/simulator/broker/workload.h"
+
+namespace walrus::broker_sim {
+
+class Disaster final : public Workload {
+public:
+    // Recovers one broker that has all replicas, or restores the newest checkpoint on a new
+    // machine. Does nothing if neither is possible.  The newest checkpoint must have all records.
+    explicit Disaster(BrokerCluster& cluster);
+
+    // Waits until every checked partition has been read to its former end.
+    std::string finish() override;
+
+private:
+    // Runs `walrus-cli cluster recover` on the disks of a stopped broker.
+    static Status recover(BrokerHost& survivor);
+
+    BrokerCluster& cluster_;
+    std::deque<PartitionReader> readers_;  // It has one for each checked partition.
+};
+
+}  // namespace walrus::broker_sim
