@@ -23,6 +23,7 @@
 #include "compare/kafka/kafka_streams.h"
 #include "compare/kafka/rdkafka_handle.h"
 #include "compare/kafka/request_steps.h"
+#include "compare/kafka/requests/operator_client.h"
 #include "compare/kafka/requests/request_client.h"
 #include "compare/kafka/server_group.h"
 #include "compare/kafka/streams/transient_clients.h"
@@ -289,6 +290,11 @@ private:
 
     std::unique_ptr<harness::RequestClient> request_client() override {
         return make_request_client(parts_.options);
+    }
+
+    std::unique_ptr<harness::OperatorClient> operator_client() override {
+        return make_operator_client(parts_.options,
+                                    topic_config(parts_.brand, parts_.durability, parts_.options));
     }
 
     harness::TransientClients* transient_clients() override {

@@ -13,6 +13,7 @@
 
 #include "harness/driver/driver.h"
 #include "harness/driver/leadership.h"
+#include "harness/driver/operator_client.h"
 #include "harness/driver/steps.h"
 #include "walrus/base/result.h"
 
@@ -127,6 +128,8 @@ public:
     virtual TransientClients* transient_clients() { return nullptr; }
     // Returns a new client for steps, or null if the nodes do not speak Kafka's protocol.
     virtual std::unique_ptr<RequestClient> request_client() { return nullptr; }
+    // Returns a new client for an operator, or null if the nodes do not speak Kafka's protocol.
+    virtual std::unique_ptr<OperatorClient> operator_client() { return nullptr; }
 };
 
 }  // namespace walrus::harness
