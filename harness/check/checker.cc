@@ -41,6 +41,7 @@ std::string_view anomaly_name(AnomalyKind kind) {
         case AnomalyKind::kPhantomCommit: return "phantom-commit";
         case AnomalyKind::kLostOutput: return "lost-output";
         case AnomalyKind::kDuplicateOutput: return "duplicate-output";
+        case AnomalyKind::kWrongTopicState: return "wrong-topic-state";
     }
     return "unknown";
 }

@@ -41,12 +41,14 @@ enum class AnomalyKind {
     kPhantomCommit,        // A group's stored offset is above every commit.
     kLostOutput,           // An input record's offset is committed, but it has no output.
     kDuplicateOutput,      // An input record has more than one committed output.
+    kWrongTopicState,      // A topic's state contradicts the responses that an operator got.
 };
 inline constexpr std::size_t kAnomalyKinds = 8;  // A benchmark's verdict has the first kinds.
 inline constexpr std::size_t kHistoryAnomalyKinds = 11;
 inline constexpr std::size_t kTransactionAnomalyKinds = 13;  // In a history with transactions.
 inline constexpr std::size_t kShareAnomalyKinds = 15;        // In a history with share groups.
-inline constexpr std::size_t kAllAnomalyKinds = 22;
+inline constexpr std::size_t kClientAnomalyKinds = 22;       // In a history without an operator.
+inline constexpr std::size_t kAllAnomalyKinds = 23;
 std::string_view anomaly_name(AnomalyKind kind);
 
 struct Anomaly {

@@ -290,6 +290,8 @@ std::string_view anomaly_meaning(AnomalyKind kind) {
         case AnomalyKind::kLostOutput:
             return "input records were committed as processed, but have no output";
         case AnomalyKind::kDuplicateOutput: return "input records were processed more than once";
+        case AnomalyKind::kWrongTopicState:
+            return "topics contradict the responses to the operator's requests";
     }
     return "";
 }

@@ -10,6 +10,7 @@
 #include "harness/resilience/availability/availability_text.h"
 #include "harness/resilience/ending/checked_promises.h"
 #include "harness/resilience/history/loss_explanation.h"
+#include "harness/resilience/history/operation_checker.h"
 #include "harness/resilience/judgement.h"
 
 namespace walrus::harness {
@@ -222,7 +223,8 @@ json judgement_json(const History& history, const ProofJudgement& judgement) {
     const HistoryVerdict& verdict = judgement.verdict;
     json anomalies = json::object();
     const bool has_transactions = std::ranges::any_of(history.appends, &AppendOp::ending_ns);
-    const std::size_t kinds = history.header.rules >= 4           ? kAllAnomalyKinds
+    const std::size_t kinds = !history.operations.empty()         ? kAllAnomalyKinds
+                              : history.header.rules >= 4         ? kClientAnomalyKinds
                               : history.header.has_share_groups() ? kShareAnomalyKinds
                               : has_transactions                  ? kTransactionAnomalyKinds
                                                                   : kHistoryAnomalyKinds;
@@ -315,6 +317,7 @@ std::string judgement_text(const History& history, const ProofJudgement& judgeme
             history.slow_client);
     }
     text += retention_and_churn_text(history, verdict) + groups_text(verdict);
+    text += operations_text(history);
     if (history.copies) {
         text += fmt::format("  replicas on disk: {} pairs compared byte for byte, {} differ\n",
                             format_count(history.copies->compared),

@@ -254,7 +254,7 @@ TEST(Judgement, TheDocumentHasEveryNameAndTheSameBytesEachTime) {
     HandWritten written = killed();
     const ProofJudgement judgement = judge(written.done(), {});
     const auto document = judgement_json(written.history(), judgement);
-    EXPECT_EQ(document.at("anomalies").size(), kAllAnomalyKinds);
+    EXPECT_EQ(document.at("anomalies").size(), kClientAnomalyKinds);
     EXPECT_EQ(document.at("outcome"), "passed");
     EXPECT_EQ(document.dump(), judgement_json(written.history(), judgement).dump());
 }

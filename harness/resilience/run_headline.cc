@@ -38,6 +38,8 @@ std::string anomaly_clause(AnomalyKind kind, std::uint64_t count) {
         case AnomalyKind::kPhantomCommit: return "invented " + counted("offset commit");
         case AnomalyKind::kLostOutput: return "lost the output of " + counted("record");
         case AnomalyKind::kDuplicateOutput: return "stored " + counted("duplicate output");
+        case AnomalyKind::kWrongTopicState:
+            return "contradicted its responses to the operator " + counted("time");
     }
     return "";
 }

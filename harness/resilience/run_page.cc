@@ -95,6 +95,7 @@ std::string anomaly_cell(const ProofRun& run, AnomalyKind kind) {
 // Returns false if the workload cannot have the anomaly, so that a tick would mean nothing.
 bool can_occur(const ProofRun& run, AnomalyKind kind) {
     if (run.judgement.verdict[kind].count > 0) return true;
+    if (kind == AnomalyKind::kWrongTopicState) return !run.history.inspected_topics.empty();
     // The table of promises says whether the later kinds were checked.
     if (static_cast<std::size_t>(kind) >= kShareAnomalyKinds) return false;
     if (kind == AnomalyKind::kOpenVisible || kind == AnomalyKind::kHalfTransaction) {
@@ -211,6 +212,7 @@ std::string_view promise_broken_by(AnomalyKind kind, const History& history) {
         case kPhantomCommit: return "committed_offsets";
         case kLostOutput:
         case kDuplicateOutput: return "exactly_once";
+        case kWrongTopicState: break;  // The table of anomalies shows whether it was checked.
     }
     return "";
 }

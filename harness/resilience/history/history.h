@@ -15,6 +15,7 @@
 
 #include "harness/driver/driver.h"
 #include "harness/driver/leadership.h"
+#include "harness/driver/operator_client.h"
 #include "harness/driver/share_group.h"
 #include "harness/resilience/history/power_cut.h"
 #include "harness/workload/journal.h"
@@ -286,6 +287,8 @@ struct History {
     std::vector<ResourceSample> samples = {};
     std::vector<RestartSample> restarts = {};
     std::vector<ChurnOp> churn = {};
+    std::vector<Operation> operations = {};
+    std::vector<InspectedTopic> inspected_topics = {};  // They follow the last operation.
     std::vector<std::string> stalls = {};  // Steps for which the harness waited in vain.
     std::optional<WriteOutage> outage = {};
     std::vector<PhaseMark> phases = {};

@@ -8,6 +8,7 @@
 
 #include "harness/resilience/history/commit_checker.h"
 #include "harness/resilience/history/observed_log.h"
+#include "harness/resilience/history/operation_checker.h"
 #include "harness/resilience/history/output_checker.h"
 #include "harness/resilience/history/retention.h"
 #include "harness/resilience/history/share_checker.h"
@@ -68,14 +69,12 @@ public:
         verdict_.in_log -= verdict_.lost_in_final_crash;
         check_commits(history_, verdict_);
         check_outputs(history_, verdict_);
-        for (const ChurnOp& churn : history_.churn) {
+        check_operations(history_, verdict_);
+        for (const ChurnOp& churn : history_.churn)
             if (churn.lost > 0) note(AnomalyKind::kLostWrite, churn.lost, churn.error);
-        }
-        if (history_.copies) {
-            for (const std::string& what : history_.copies->differ) {
-                note(AnomalyKind::kReplicaDivergence, 1, what);
-            }
-        }
+        const CopiesRecord copies = history_.copies.value_or(CopiesRecord{});
+        for (const std::string& what : copies.differ)
+            note(AnomalyKind::kReplicaDivergence, 1, what);
         return std::move(verdict_);
     }
 

@@ -9,6 +9,7 @@
 //   - a consumer group receives every record at least once, and none before an earlier one;
 //   - a share group finishes every record, and gets none again after its ACCEPT (share_checker.h);
 //   - a record keeps its key, header and timestamp, and survives the final crash;
+//   - topics agree with an operator's requests (operation_checker.h);
 //   - confirmed offset commits stay (commit_checker.h);
 //   - a read-process-write load has one output for each input (output_checker.h).
 //

@@ -6,6 +6,7 @@
 
 #include "harness/driver/file_descriptor.h"
 #include "harness/resilience/history/history.h"
+#include "harness/resilience/history/operation_json.h"
 
 namespace walrus::harness {
 namespace {
@@ -41,6 +42,14 @@ public:
         if (op == "commit") return commit(line, history_.commits);
         if (op == "commit-failed") return commit(line, history_.failed_commits);
         if (op == "offsets") return stored_offsets(line);
+        if (op == "operation") {
+            history_.operations.push_back(line.get<Operation>());
+            return "";
+        }
+        if (op == "topic") {
+            history_.inspected_topics.push_back(line.get<InspectedTopic>());
+            return "";
+        }
         return run_event(line, op);
     }
 

@@ -8,6 +8,8 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "harness/resilience/history/operation_json.h"
+
 namespace walrus::harness {
 namespace {
 
@@ -17,6 +19,12 @@ constexpr std::size_t kBufferBytes = 64 << 10;
 // hold anything.
 std::string json_text(std::string_view text) {
     return nlohmann::json(text).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+}
+
+// Returns the line of an event that has these fields.
+std::string event_line(const char* op, nlohmann::json fields) {
+    fields["op"] = op;
+    return fields.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 
 }  // namespace
@@ -196,6 +204,14 @@ void HistoryWriter::churn(const ChurnOp& churn) {
     add(fmt::format(R"({{"op":"churn","kind":{},"at":{},"lost":{},"why":{}}})",
                     json_text(churn.kind), churn.at_ns, churn.lost, json_text(churn.error)),
         false);
+}
+
+void HistoryWriter::operation(const Operation& operation) {
+    add(event_line("operation", operation), false);
+}
+
+void HistoryWriter::inspected_topic(const InspectedTopic& topic) {
+    add(event_line("topic", topic), false);
 }
 
 void HistoryWriter::stall(std::string_view what) {

@@ -54,6 +54,8 @@ public:
     void sample(const ResourceSample& sample);
     void restart(const RestartSample& restart);
     void churn(const ChurnOp& churn);
+    void operation(const Operation& operation);
+    void inspected_topic(const InspectedTopic& topic);
     // Records that the system did not reach a state that the scenario waits for.
     void stall(std::string_view what);
     void outage(const WriteOutage& outage);
