@@ -102,6 +102,13 @@ ExploreCommand::ExploreCommand(CLI::App& app, std::string command_line, bool& qu
                      "must survive)")
         ->delimiter(',')
         ->allow_extra_args(false);
+    explore
+        ->add_option("--operations", limits_.operations,
+                     "Comma-separated operations on topics during the faults: create, alter, grow, "
+                     "purge, delete, reassign, move, write, all or none (default: all for the "
+                     "drivers walrusd and kafka, unless --faults is given)")
+        ->delimiter(',')
+        ->allow_extra_args(false);
     explore->add_option("--driver-file", driver_file_,
                         "Driver file (TOML) whose system replaces those of the scenario");
     explore->add_option("--set", overrides_, "Override one scenario value, as key=value")

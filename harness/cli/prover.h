@@ -78,6 +78,7 @@ struct ExploreOptions {
     std::uint64_t records = 600;  // The length of the recorded run.
     std::uint64_t max_record_bytes = 20'000;
     std::uint64_t max_states = UINT64_MAX;
+    std::vector<std::string> operations = {};  // Names, "all" or "none".  Empty means the default.
 };
 
 struct ProofEnd {

@@ -80,6 +80,7 @@ class Reference(FileCase):
             "Fault injection scenarios": self.KEY + RESILIENCE,
             "Load": RESILIENCE + "[load]\n" + self.KEY,
             "Churn": RESILIENCE + "[churn]\n" + self.KEY,
+            "Operator": RESILIENCE + "[operator]\n" + self.KEY,
             "Phases": RESILIENCE + "[phases]\n" + self.KEY,
             "Checks": RESILIENCE + "[check]\n" + self.KEY,
             "Availability": RESILIENCE + "[availability]\n" + self.KEY,

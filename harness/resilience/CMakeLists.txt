@@ -24,6 +24,7 @@ walrus_room(harness_resilience COLD
           explore/crash_report.cc explore/crash_stage.cc
           clients/field_checksums.cc clients/record_processor.cc ending/checked_promises.cc
           final_crash.cc ending/final_crash_plan.cc final_reads.cc judgement_report.cc
+          explore/operation_choice.cc operator/operation_stream.cc operator/random_operator.cc
   DEPS         walrus::base walrus::harness_cli walrus::harness_driver walrus::harness_history
                walrus::harness_metrics walrus::harness_network walrus::harness_report
                walrus::harness_runner walrus::harness_scenario walrus::harness_workload
@@ -36,5 +37,6 @@ walrus_room(harness_resilience COLD
                clients/churn_test.cc resource_sampler_test.cc explore/fault_schedule_test.cc
                losses/loss_table_test.cc availability/availability_test.cc
                clients/load_burst_test.cc power_cut_section_test.cc promises_test.cc
+               explore/operation_choice_test.cc
   TEST_DEPS    walrus::harness_streams walrus::testing
 )

@@ -23,6 +23,7 @@
 #include "harness/resilience/history/history_writer.h"
 #include "harness/resilience/neighbours.h"
 #include "harness/resilience/node_health.h"
+#include "harness/resilience/operator/random_operator.h"
 #include "harness/resilience/proof_consumer.h"
 #include "harness/resilience/proof_writer.h"
 #include "harness/resilience/resource_sampler.h"
@@ -63,6 +64,7 @@ public:
         const ClientBottleneck bottleneck = system_.client_bottleneck();
         if (bottleneck.is_saturated) history_->slow_client(bottleneck.evidence);
         const std::uint64_t healed_ns = fault_phase();
+        if (operator_) operator_->stop();
         WALRUS_RETURN_IF_ERROR(system_.check_client());
         begin_phase("healed", phases.healed_ns);
         await_recovery(healed_ns);
@@ -113,6 +115,11 @@ private:
             return Error{Errc::kUnsupported,
                          "share_groups needs Kafka brokers that the harness starts"};
         }
+        if (scenario_.load.operator_plan.is_active() &&
+            (nodes == nullptr || !nodes->operator_client())) {
+            return Error{Errc::kUnsupported,
+                         "[operator] needs Kafka brokers that the harness starts"};
+        }
         if (std::ranges::any_of(scenario_.faults, &FaultPlan::await_may_stop) &&
             (nodes == nullptr || nodes->broker_admin() == nullptr)) {
             return Error{Errc::kUnsupported,
@@ -121,12 +128,20 @@ private:
         return {};
     }
 
-    // Starts the sampling, the churn and the audits, if the scenario has them.
+    // Starts the sampling, the operator, the churn and the audits, if the scenario has them.
     void start_background_work() {
         if (scenario_.sample_every_ns > 0) {
             sampler_.emplace(*system_.nodes(), *history_, clock_);
             sampling_.emplace(clock_, scenario_.sample_every_ns,
                               [this](const std::stop_token&) { sampler_->sample(); });
+        }
+        if (scenario_.load.operator_plan.is_active()) {
+            operator_.emplace(OperatorContext{.nodes = *system_.nodes(),
+                                              .scenario = scenario_,
+                                              .load_topics = topics_.names,
+                                              .timeout_ns = write_timeout_ns(scenario_.check),
+                                              .history = *history_,
+                                              .clock = clock_});
         }
         if (!scenario_.load.needs_transient_clients()) return;
         side_load_.emplace(ChurnContext{.clients = *system_.nodes()->transient_clients(),
@@ -370,10 +385,13 @@ private:
         FinalReads reads(context, header_);
         reads.read_all(ends);
         finish_consumers(reads);
+        if (operator_ && reads.is_readable()) operator_->inspect_topics(healthy_nodes());
         WALRUS_RETURN_IF_ERROR(system_.check_client());
         if (!crashes_first) crash = crash_nodes(reads.is_readable());
         FinalReads::ReadBack after{.is_readable = reads.is_readable() && crash.can_serve};
         if (crash.has_crashed && after.is_readable) after = reads.read_back();
+        if (operator_ && crash.has_crashed && after.is_readable)
+            operator_->inspect_topics(healthy_nodes());
         // A harmless power cut must not be offered as the cause of another violation.
         if (crashes_first || !after.is_complete) {
             for (const PowerCutRecord& cut : crash.power_cuts) history_->power_cut(cut);
@@ -381,6 +399,15 @@ private:
         if (after.is_readable && !header_.has_share_groups() && !expects_loss())
             reads.read_groups(topics_);
         return system_.check_client();
+    }
+
+    // Returns the number of running nodes whose data no fault has corrupted.
+    std::size_t healthy_nodes() const {
+        std::size_t count = 0;
+        for (std::uint32_t node = 0; node < header_.nodes; ++node) {
+            if (!health_->is_damaged(node) && !health_->has_exited(node)) ++count;
+        }
+        return count;
     }
 
     // Returns true if the system is up, and deletes the records that it has delivered.
@@ -497,6 +524,7 @@ private:
     std::vector<std::unique_ptr<ProofConsumer>> consumers_;
     std::vector<std::unique_ptr<ProofWriter>> writers_;
     std::optional<SideLoad> side_load_;
+    std::optional<RandomOperator> operator_;
     std::optional<ResourceSampler> sampler_;
     std::optional<PeriodicTask> sampling_;
     std::optional<ClusterMonitor> monitor_;

@@ -37,6 +37,8 @@ std::uint64_t worker_timeout_ms(const ResilienceScenario& scenario, const System
     // After the final crash, the nodes start again, and the records and the offsets are read back.
     starts += nodes;
     total_ns += (scenario.load.is_read_process_write ? 3U : 2U) * write_timeout_ns(scenario.check);
+    // The operator's topics are inspected twice, and a failed inspection can take twice as long.
+    if (scenario.load.operator_plan.is_active()) total_ns += 3 * write_timeout_ns(scenario.check);
     std::uint64_t last_due_ns = 0;
     for (const DueFault& due : due_faults(scenario)) {
         const FaultPlan& plan = *due.plan;

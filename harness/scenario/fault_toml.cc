@@ -110,6 +110,22 @@ void read_load_burst(TomlTable& table, FaultPlan& plan) {
     }
 }
 
+void read_operator(const toml::table* node, OperatorPlan& plan, Problems& problems) {
+    if (node == nullptr) return;
+    TomlTable table(*node, "[operator]", problems);
+    plan.every_ns = table.duration_ns("every", plan.every_ns);
+    if (plan.every_ns < 1'000'000) table.problem("every", "must be at least 1ms");
+    const std::vector<std::string> names = table.texts("operations");
+    if (table.has("operations") && names.empty())
+        table.problem("operations", "must name at least one operation");
+    if (auto kinds = parse_operations(names)) {
+        plan.kinds = std::move(*kinds);
+    } else {
+        table.problem("operations", kinds.error().message);
+    }
+    table.finish();
+}
+
 Status check_fault_against(const FaultPlan& plan, const SystemSpec& system) {
     const bool is_external = !external_address(system.settings).empty();
     if (plan.kind == FaultKind::kCommand) {

@@ -16,4 +16,7 @@ void read_command_fault(TomlTable& table, FaultPlan& plan);
 // Fails with kInvalidArgument if the fault's targets or commands do not fit the system.
 Status check_fault_against(const FaultPlan& plan, const SystemSpec& system);
 
+// Reads the table [operator].  `node` is null if the scenario has none.
+void read_operator(const toml::table* node, OperatorPlan& plan, Problems& problems);
+
 }  // namespace walrus::harness

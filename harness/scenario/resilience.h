@@ -16,6 +16,7 @@
 #include "harness/driver/nodes.h"
 #include "harness/scenario/availability_limits.h"
 #include "harness/scenario/network_kind.h"
+#include "harness/scenario/operator_plan.h"
 #include "harness/scenario/scenario.h"
 #include "harness/scenario/stream_workload.h"
 
@@ -169,12 +170,14 @@ struct ResilienceLoad : Workload {
     // Each group copies the records to output topics, and commits its offsets in those
     // transactions.
     bool is_read_process_write = false;
+    OperatorPlan operator_plan = {};
 
     // Returns the number of partitions of all topics together.
     std::uint32_t partition_count() const { return topics * stream.partitions; }
     // Returns true if the load can only run on a system that has System::streams().
     bool needs_streams() const {
-        return stream.partitions > 1 || stream.keys > 0 || readers > 0 || needs_transient_clients();
+        return stream.partitions > 1 || stream.keys > 0 || readers > 0 ||
+               needs_transient_clients() || operator_plan.is_active();
     }
     // Returns true if the load can only run on a system that has Nodes::transient_clients().
     bool needs_transient_clients() const { return retention_ns > 0 || churn.any(); }

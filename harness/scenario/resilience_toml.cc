@@ -10,6 +10,7 @@
 #include "harness/driver/settings.h"
 #include "harness/driver/streams.h"
 #include "harness/scenario/ageing_toml.h"
+#include "harness/scenario/anomaly_names.h"
 #include "harness/scenario/availability_toml.h"
 #include "harness/scenario/driver_file.h"
 #include "harness/scenario/fault_toml.h"
@@ -76,28 +77,6 @@ constexpr std::array kNetworks = {NetworkKind::kNone, NetworkKind::kNamespaces, 
                                   NetworkKind::kAuto};
 constexpr std::array<std::string_view, 2> kDirections = {"in", "out"};
 constexpr std::uint64_t kLeastBytesPerS = 1'000;
-constexpr std::array<std::string_view, 22> kAnomalies = {"lost-write",
-                                                         "duplicate",
-                                                         "nonmonotonic-poll",
-                                                         "corrupt",
-                                                         "phantom",
-                                                         "G1a",
-                                                         "poll-skip",
-                                                         "inconsistent-offsets",
-                                                         "unseen",
-                                                         "replica-divergence",
-                                                         "stale-read",
-                                                         "G1b",
-                                                         "half-transaction",
-                                                         "redelivery",
-                                                         "unfinished",
-                                                         "wrong-key",
-                                                         "wrong-header",
-                                                         "wrong-timestamp",
-                                                         "lost-commit",
-                                                         "phantom-commit",
-                                                         "lost-output",
-                                                         "duplicate-output"};
 constexpr std::array kFinalCrashes = {FinalCrashKind::kAuto, FinalCrashKind::kNone,
                                       FinalCrashKind::kKill, FinalCrashKind::kPowerLoss};
 constexpr std::array<std::string_view, 4> kKinds = {"measure", "resilience", "suite", "driver"};
@@ -358,6 +337,7 @@ ResilienceScenario read_resilience(const toml::table& root, const std::string& p
               problems);
     scenario.load.stream.payload_file = find_payload_file(scenario.load.stream.payload_file, path);
     read_churn(table.table("churn"), scenario.load.churn, problems);
+    read_operator(table.table("operator"), scenario.load.operator_plan, problems);
     read_phases(table.table("phases"), scenario.phases, problems);
     for (const toml::table* fault : table.tables("fault")) read_fault(*fault, scenario, problems);
     read_check(table.table("check"), scenario.check, problems);
@@ -525,6 +505,8 @@ Status check_client_library(const ResilienceLoad& load, const SystemSpec& system
 
 // Returns an error if a system with these capabilities cannot run the load.
 Status check_load(const ResilienceLoad& load, const Capabilities& capabilities) {
+    if (load.operator_plan.is_active() && !capabilities.streams)
+        return Error{Errc::kUnsupported, "does not support [operator]; use kafka or walrusd"};
     if (load.needs_transient_clients() && !capabilities.streams) {
         return Error{Errc::kUnsupported,
                      "does not support retention or [churn]; use the driver kafka or walrusd"};

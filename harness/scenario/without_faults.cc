@@ -25,8 +25,8 @@ Result<std::string> scenario_without_faults(const ProofTask& task, const SystemS
     }
     auto root = parse_toml(task.text, scenario.path, overrides);
     if (!root) return std::move(root).error();
-    for (const char* key :
-         {"availability", "fault", "fault_title", "sample_every", "seed", "system", "title"}) {
+    for (const char* key : {"availability", "fault", "fault_title", "operator", "sample_every",
+                            "seed", "system", "title"}) {
         root->erase(key_as_written(*root, key));
     }
     // Anomalies that accompany an expected one are allowed only because of the original faults.

@@ -15,8 +15,10 @@
 #include "harness/resilience/explore/crash_report.h"
 #include "harness/resilience/explore/crash_stage.h"
 #include "harness/resilience/explore/fault_schedule.h"
+#include "harness/resilience/explore/operation_choice.h"
 #include "harness/resilience/fault/fault.h"
 #include "harness/resilience/faultfs/private_mounts.h"
+#include "harness/resilience/history/operation_checker.h"
 #include "harness/resilience/proof_runner.h"
 #include "harness/resilience/run_headline.h"
 #include "harness/runner/child_process.h"
@@ -47,6 +49,8 @@ struct FaultChoice {
     std::vector<std::string> unavailable;
     // The default faults that do not apply to this scenario, each with the reason.
     std::vector<std::string> inapplicable;
+    OperatorPlan operator_plan;
+    bool may_add_disk = false;  // Runs may give each broker a second disk, to move replicas to.
 };
 
 bool needs_proxy(FaultKind kind) {
@@ -94,11 +98,19 @@ LoadShape load_shape(const ResilienceScenario& scenario, const SystemSpec& syste
 
 // Returns the kinds of fault to draw from.  Fails if the user names one that cannot be drawn.
 Result<FaultChoice> kinds_to_draw(const ResilienceScenario& scenario, const SystemSpec& system,
-                                  const std::vector<std::string>& names) {
+                                  const ExploreOptions& limits) {
+    const std::vector<std::string>& names = limits.faults;
+    const auto plan = choose_operations(scenario, system, limits);
+    if (!plan) return plan.error();
     FaultChoice choice;
+    choice.operator_plan = *plan;
+    choice.may_add_disk = std::ranges::count(plan->kinds, OperationKind::kMove) > 0 &&
+                          system.driver != "command" && scenario.disk_bytes == 0;
     std::vector<FaultKind>& kinds = choice.kinds;
     if (names.empty()) {
         kinds = survivable_faults(durability_of(scenario, system), nodes_of(system));
+        if (plan->is_active())
+            std::ranges::copy(membership_changes(scenario, system), std::back_inserter(kinds));
         if (scenario.network == NetworkKind::kProxy) kinds.push_back(FaultKind::kSlow);
         if (scenario.has_object_store)
             kinds.insert(kinds.end(), {FaultKind::kSlowObjectStore, FaultKind::kFailObjectStore,
@@ -156,6 +168,8 @@ public:
         : scenario_(scenario),
           unavailable_(std::move(choice.unavailable)),
           untried_(std::move(choice.kinds)),
+          operator_plan_(std::move(choice.operator_plan)),
+          may_add_disk_(choice.may_add_disk),
           base_texts_(std::move(base_texts)),
           limits_(limits),
           registry_(registry),
@@ -186,7 +200,7 @@ public:
         const std::uint64_t end_ns = clock_.monotonic_ns() + limits_.shrink_ns;
         const auto has_time = [&] { return noted_signal() == 0 && clock_.monotonic_ns() < end_ns; };
         Status saved;
-        shrink_schedule(failure_->schedule, [&](const FaultSchedule& candidate) {
+        const auto still_fails = [&](const FaultSchedule& candidate) {
             for (int attempt = 0; attempt < kShrinkAttempts && has_time(); ++attempt) {
                 auto trial = fails_again(candidate);
                 if (!trial) continue;
@@ -195,7 +209,12 @@ public:
                 return true;
             }
             return false;
-        });
+        };
+        if (operator_plan_.is_active()) {
+            const OperatorPlan plan = std::exchange(operator_plan_, {});
+            if (!still_fails(failure_->schedule)) operator_plan_ = plan;
+        }
+        shrink_schedule(failure_->schedule, still_fails);
         for (; replays_ < kConfirmationRuns && has_time(); ++replays_) {
             if (fails_again(failure_->schedule)) ++reproduced_;
         }
@@ -257,12 +276,19 @@ private:
                                   has([](FaultKind kind) { return least_nodes_to_cut(kind) > 0; });
         const bool adds_disk = scenario_.disk_bytes == 0 &&
                                has([](FaultKind kind) { return kind == FaultKind::kDiskFull; });
-        return fmt::format("seed = {}\n{}{}{}{}", seed, adds_disk ? "disk = \"2GiB\"\n" : "",
+        const std::uint64_t run_index = seed - limits_.seed;
+        const std::string& base = base_texts_[run_index % base_texts_.size()];
+        // Pairs of runs alternate, so that each base text is used with one disk and with two.
+        const bool has_two_disks = may_add_disk_ && run_index % 4 < 2 &&
+                                   ("\n" + base).find("\ndisks = ") == std::string::npos;
+        return fmt::format("seed = {}\n{}{}{}{}{}", seed,
+                           adds_disk       ? "disk = \"2GiB\"\n"
+                           : has_two_disks ? "disks = 2\n"
+                                           : "",
                            !adds_network      ? ""
                            : has(needs_proxy) ? "network = \"proxy\"\n"
                                               : "network = \"auto\"\n",
-                           base_texts_[(seed - limits_.seed) % base_texts_.size()],
-                           schedule_toml(schedule));
+                           base, operator_toml(operator_plan_), schedule_toml(schedule));
     }
 
     // Runs one schedule.  Fails if the run could not be set up.
@@ -289,6 +315,7 @@ private:
         if (!terminal_.is_quiet) {
             fmt::print(stderr, "{} ({}): {}{}\n", name, schedule_summary(trial.schedule),
                        trial.sentence, explains ? ": " + judgement.reasons.front() : "");
+            fmt::print(stderr, "{}", operations_text(result->runs.front().history));
         }
         std::error_code ignored;
         if (trial.outcome == ProofOutcome::kPassed)
@@ -335,7 +362,9 @@ private:
 
     const ResilienceScenario& scenario_;
     const std::vector<std::string> unavailable_;
-    std::vector<FaultKind> untried_;             // The kinds that no schedule has had yet.
+    std::vector<FaultKind> untried_;  // The kinds that no schedule has had yet.
+    OperatorPlan operator_plan_;      // Shrinking clears it if the failure needs no operator.
+    const bool may_add_disk_;
     const std::vector<std::string> base_texts_;  // The runs use them in turn.
     const ExploreOptions& limits_;
     const Registry& registry_;
@@ -453,6 +482,10 @@ void announce_schedules(const FaultChoice& choice, const SystemSpec& system,
     if (!terminal.is_quiet) {
         fmt::print(stderr, "Exploring {} with --seed {} and the faults {}.\n", system.name,
                    limits.seed, fmt::join(fault_names(choice.kinds), ", "));
+        if (choice.operator_plan.is_active()) {
+            fmt::print(stderr, "During the faults, an operator draws {}.\n",
+                       fmt::join(operation_names(choice.operator_plan), ", "));
+        }
         if (limits.faults.empty() && system.driver == "command") {
             fmt::print(stderr, "Clock faults do not reach every program, so they need --faults.\n");
         }
@@ -472,7 +505,7 @@ ExitCode explore_faults(const ProofTask& task, const ExploreOptions& limits,
     const std::uint64_t end_ns = machine_clock().monotonic_ns() + limits.duration_ns;
     const auto system = system_to_explore(task.scenario, limits.system);
     if (!system) return fail_to_explore(system.error(), ExitCode::kUsage);
-    auto choice = kinds_to_draw(task.scenario, *system, limits.faults);
+    auto choice = kinds_to_draw(task.scenario, *system, limits);
     if (!choice) return fail_to_explore(choice.error(), ExitCode::kUsage);
     const auto texts = base_scenarios(task, *system, limits.max_record_bytes);
     if (!texts) return fail_to_explore(texts.error(), ExitCode::kUsage);
