@@ -170,7 +170,7 @@ Result<cluster::AlterTopic> plan_change(const Core& core, const cluster::Topic& 
             fmt::format("topic '{}' already has {} partitions; the number can only be increased",
                         first.name, partition_count)};
     if (change.partitions > core.options.max_partitions)
-        return Error{Errc::kInvalidArgument,
+        return Error{Errc::kResourceExhausted,
                      fmt::format("topic '{}' can have at most {} partitions", first.name,
                                  core.options.max_partitions)};
     const std::uint32_t added = change.partitions - partition_count;
