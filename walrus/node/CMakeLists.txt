@@ -44,8 +44,15 @@ walrus_room(node
           cluster/upgrade/adoption_test.cc cluster/stop_check_test.cc
           memory/memory_limit_test.cc memory/memory_plan_test.cc admin/http_message_test.cc
           config/file_watcher_test.cc properties/sources_test.cc
-  TEST_DEPS walrus::testing
+  TEST_DEPS walrus_test_node
 )
+
+if(WALRUS_BUILD_TESTS OR WALRUS_BUILD_FUZZ)
+  add_library(walrus_test_node STATIC EXCLUDE_FROM_ALL
+    testing/test_node.cc testing/test_probed_broker.cc)
+  walrus_target(walrus_test_node COLD)
+  target_link_libraries(walrus_test_node PUBLIC walrus_sim_platform)
+endif()
 
 # --- walrusd ---
 add_executable(walrusd main.cc)

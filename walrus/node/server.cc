@@ -70,6 +70,7 @@ public:
                      std::span<const std::string> reload_problems) override;
     ClusterStorage& storage() override { return *storage_; }
     kafka::KafkaService& kafka_service() override { return *kafka_; }
+    TextService& text_service() override { return *text_; }
     Status renew_certificates() override { return storage_->renew_certificates(); }
     Status secure_clients(const Config& config) override;
     void shut_down(std::function<void(Status)> done) override;
@@ -423,10 +424,12 @@ Status NodeServer::open_storage() {
 void NodeServer::serve() {
     guard_.follow(storage_->broker().notebook());
     expiry_.emplace(storage_->broker(), loop_, config_.retention_check_interval_ms);
-    text_ = std::make_unique<TextService>(storage_->broker(), storage_->broker(), &guard_);
+    HandlerParts used{&storage_->broker(), &storage_->broker(), &loop_};
+    platform_.tuning().handlers(used);
+    text_ = std::make_unique<TextService>(*used.broker, *used.records, &guard_);
     kafka::KafkaService::Parts parts{
-        storage_->broker(), storage_->broker().offsets(),  loop_, random_, &guard_,
-        memory_.budget(),   memory_.read_cache_addresses()};
+        *used.broker,     storage_->broker().offsets(),  *used.main_loop, random_, &guard_,
+        memory_.budget(), memory_.read_cache_addresses()};
     for (const net::ServerLoop& other : other_loops_)
         parts.other_loops.push_back({other.loop, other.memory});
     kafka::KafkaOptions options = kafka_options(config_, storage_parts().kafka_address);

@@ -13,6 +13,7 @@
 namespace walrus::node {
 
 class ClusterStorage;
+class TextService;
 namespace kafka {
 class KafkaService;
 }  // namespace kafka
@@ -56,9 +57,10 @@ public:
     virtual ~Server() = default;
 
     virtual const OpenPorts& ports() const = 0;
-    // These two let tests and checkers look inside a running broker, on its main loop.
+    // These three let tests and checkers look inside a running broker, on its main loop.
     virtual ClusterStorage& storage() = 0;
     virtual kafka::KafkaService& kafka_service() = 0;
+    virtual TextService& text_service() = 0;
     // Settings that are not the server's own, such as those of the log, are others now.
     // `reload_problems` say why changed security files are not in effect.
     virtual void show_config(const ResolvedConfig& config,

@@ -15,6 +15,16 @@ set(allocator)
 if(NOT WALRUS_SANITIZE)
   set(allocator mimalloc)
 endif()
+
+# Starts node::Server on simulated machines.  The handler tests and the handler fuzzer use it too.
+add_library(walrus_sim_platform STATIC EXCLUDE_FROM_ALL
+  broker/platform/peer_network.cc broker/platform/process_loop.cc broker/platform/sim_connection.cc
+  broker/platform/sim_listener.cc broker/platform/sim_platform.cc broker/platform/uplink.cc
+  broker/sim_context.cc broker/broker_host.cc broker/broker_cluster.cc broker/client_connection.cc
+  broker/checkers/version_checker.cc)
+walrus_target(walrus_sim_platform COLD)
+target_link_libraries(walrus_sim_platform PUBLIC walrus::node walrus::testing fmt::fmt)
+
 if(WALRUS_BUILD_TESTS)
   add_subdirectory(broker)
 

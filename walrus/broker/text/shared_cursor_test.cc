@@ -3,18 +3,95 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <deque>
+#include <map>
 #include <span>
 #include <string>
 #include <vector>
 
-#include "walrus/broker/testing/test_memory_broker.h"
 #include "walrus/broker/testing/test_offset_store.h"
 #include "walrus/records/record_batch_builder.h"
 #include "walrus/testing/manual_loop.h"
 
 namespace walrus::broker {
 namespace {
+
+// Returns any bytes to the cursor, including the batches that a real partition rejects.
+class StubPartition final : public Partition, public PartitionView {
+public:
+    // Appends a batch without verifying its checksum or its records.
+    void add_unchecked(std::string batch) {
+        records::place_batch(std::as_writable_bytes(std::span(batch)), client_offset(end_), 0);
+        const auto count = records::RecordBatchView::parse(as_bytes(batch))->record_count();
+        end_ = end_ + static_cast<std::uint64_t>(count);
+        batches_.emplace(end_, std::move(batch));
+    }
+    // Completes the fetch that was held.
+    void release() { std::exchange(held_, {})(); }
+
+    PartitionInfo info() const override {
+        return {.log_start_offset = start_, .high_watermark = end_};
+    }
+    std::shared_ptr<PartitionView> kept() override { return {shared_from_this(), this}; }
+    void stable_offset(OffsetCallback done) override { done(end_); }
+    void delete_records(Offset offset, StatusCallback done) override {
+        start_ = offset;
+        done({});
+    }
+    void fetch_committed(std::weak_ptr<const void>, Offset from, std::uint64_t,
+                         FetchCallback done) override {
+        fetched.push_back(from.value);
+        held_ = [this, from, done] { done(batches_from(from)); };
+        if (!hold_fetches) release();
+    }
+
+    bool hold_fetches = false;
+    Status fetch_status = {};
+    std::size_t piece_bytes = 1 << 30;   // Fetched batches are split into pieces of this size.
+    std::vector<std::uint64_t> fetched;  // The first offset of each fetch.
+
+private:
+    void run_on_shard(ShardWork work, std::function<void()> done) override { work(*this, done); }
+    FetchedBatches batches_from(Offset from) const {
+        FetchedBatches found{fetch_status, start_, end_};
+        if (!found.status) return found;
+        for (auto at = batches_.upper_bound(from); at != batches_.end(); ++at) {
+            for (Bytes rest = as_bytes(at->second); !rest.empty();
+                 rest = rest.subspan(found.pieces.back().size()))
+                found.pieces.push_back(rest.first(std::min(piece_bytes, rest.size())));
+            found.size_bytes += at->second.size();
+            found.end = at->first;
+        }
+        return found;
+    }
+
+    // The cursor uses none of these.
+    ReadableOffsets readable_offsets() const override { return {}; }
+    std::int32_t client_epoch() const override { return 0; }
+    bool is_led_here() const override { return true; }
+    void append_kept(Bytes, const KeepBytes&, AppendOptions, AppendCallback) override {}
+    void fetch_for(std::weak_ptr<const void>, Offset, std::uint64_t, FetchCallback) override {}
+    bool prepare_fetch(Offset, std::uint64_t) override { return true; }
+    ReadRoute route_read(Offset, std::string_view) override { return {}; }
+    void fetch_as_follower(std::weak_ptr<const void>, Offset, std::uint64_t, FollowerRead,
+                           FetchCallback) override {}
+    WatchId watch(Offset, std::function<void()>) override { return 0; }
+    WatchId watch_changes(Offset, std::function<void()>) override { return 0; }
+    void unwatch(WatchId) override {}
+    void offset_at(std::int64_t, TimeCallback) override {}
+    void find_expired(ExpiryTimes, OffsetCallback) override {}
+    void leader_epoch_at(Offset, EpochCallback) override {}
+    void end_offset(OffsetCallback) override {}
+    void list_producers(ProducersCallback) override {}
+    Assignment assignment() const override { return {}; }
+    void expire_records(Offset, std::uint64_t, StatusCallback) override {}
+
+    Offset start_;
+    Offset end_;
+    std::map<Offset, std::string> batches_;  // By the offset after the last record.
+    std::function<void()> held_;
+};
 
 class SharedCursorTest : public ::testing::Test {
 protected:
@@ -38,7 +115,7 @@ protected:
     }
 
     testing::ManualLoop loop_;
-    const std::shared_ptr<MemoryPartition> partition_ = std::make_shared<MemoryPartition>(0);
+    const std::shared_ptr<StubPartition> partition_ = std::make_shared<StubPartition>();
     TestOffsetStore offsets_{loop_};
     SharedCursors cursors_{offsets_, loop_};
     std::deque<std::string> results_;

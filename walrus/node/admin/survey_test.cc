@@ -7,11 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "walrus/broker/testing/test_memory_broker.h"
-#include "walrus/broker/testing/test_offset_store.h"
 #include "walrus/node/admin/admin_documents.h"
+#include "walrus/node/testing/test_node.h"
 #include "walrus/records/record_batch_builder.h"
-#include "walrus/testing/manual_loop.h"
 
 namespace walrus::node {
 namespace {
@@ -24,37 +22,34 @@ std::string topic(int i) {
 }
 
 // Every topic has two records, and every group has committed offsets for 100 topics.
-class SurveyTest : public ::testing::Test {
+class SurveyTest : public ::testing::Test, protected TestNode {
 protected:
     SurveyTest() {
         records::RecordBatchBuilder builder;
         builder.add({});
         builder.add({});
         const std::string batch = std::move(builder).finish();
-        broker_.max_topics = kTopics;
         for (int i = 0; i < kTopics; ++i) {
-            broker_.create_topic({.name = topic(i)}, false, [](const Status&) {});
-            broker_.find(topic(i), 0)->add_unchecked(batch);
+            create(topic(i));
+            append_to(topic(i), 0, batch);
         }
         for (std::uint64_t group = 0; group < kGroups; ++group) {
             std::vector<broker::OffsetCommit> commits;
             for (int i = 0; i < 100; ++i) commits.push_back({topic(i), 0, {Offset{group % 3}}});
-            offsets_.commit("g" + std::to_string(group), std::move(commits), [](const Status&) {});
+            await([&](const auto& done) {
+                offsets->commit("g" + std::to_string(group), commits, done);
+            });
         }
-        loop_.run();
-        source_.broker = &broker_;
-        source_.offsets = &offsets_;
+        source_.broker = &broker;
+        source_.offsets = offsets;
     }
     nlohmann::json read(const AdminPagePtr& page) {
         turns_ = 1;
         while (page->gather()) ++turns_;
-        EXPECT_EQ(broker_.describe_calls, 0U) << "describe() is too slow for many topics";
+        EXPECT_EQ(broker.describe_calls, 0U) << "describe() is too slow for many topics";
         return nlohmann::json::parse(page->write().value());
     }
 
-    testing::ManualLoop loop_;
-    broker::MemoryBroker broker_;
-    broker::TestOffsetStore offsets_{loop_};
     AdminSource source_;
     int turns_ = 0;
 };
@@ -87,7 +82,7 @@ TEST_F(SurveyTest, GroupsHaveTheLagOfTheirPartitionsInOrder) {
 TEST_F(SurveyTest, ATopicThatGoesMeanwhileIsLeftOut) {
     const AdminPagePtr page = groups_page(source_);
     for (int i = 0; i < 12; ++i) ASSERT_TRUE(page->gather());
-    for (const int i : {1, 999}) broker_.delete_topic(topic(i), [](const Status&) {});
+    for (const int i : {1, 999}) delete_topic(topic(i));
     const nlohmann::json text = read(page);
     EXPECT_EQ(text["groups"][0]["offsets"].size(), 100u);
 }

@@ -153,7 +153,10 @@ Status ClusterStorage::check_port() const {
 
 member::MemberOptions ClusterStorage::make_options() {
     member::MemberOptions options = member_options(parts_, transport_->address());
-    options.run_elsewhere = [this](std::function<void()> work) { workers_->run(std::move(work)); };
+    if (!options.run_elsewhere)  // The Tuning of a test may have set it.
+        options.run_elsewhere = [this](std::function<void()> work) {
+            workers_->run(std::move(work));
+        };
     options.is_new =
         begins_ && !holds_lone_data(config_, parts_.disk) && !config_.restore_from_object_store;
     options.shards.peers = transport_->loop_peers();

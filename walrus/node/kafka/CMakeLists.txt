@@ -22,8 +22,9 @@ walrus_room(node_kafka
           quota_throttle_test.cc conformance_test.cc memory/fetch_memory_test.cc
           fetching/backlog_turns_test.cc
           fetching/fetch_test.cc producing/ordering_test.cc producing/produce_test.cc
-          producing/produce_window_test.cc connections/event_loops_test.cc
-  TEST_DEPS walrus::testing OpenSSL::Crypto
+          producing/produce_window_test.cc coordinator_requests_test.cc
+          connections/event_loops_test.cc
+  TEST_DEPS walrus_test_node OpenSSL::Crypto
   FUZZERS kafka_handler_fuzz.cc sasl_fuzz.cc
 )
 

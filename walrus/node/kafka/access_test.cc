@@ -75,7 +75,8 @@ const AskedApi kAskedApis[] = {
          const AlterClientQuotasRequest request{{{.entity = {{"user"}}}}};
          return kafka.call<AlterClientQuotasResponse>(1, request).results.at(0).error;
      }},
-    {ApiKey::kAddPartitionsToTxn, kTransactionDenied, "allow * write transaction:x",
+    {ApiKey::kAddPartitionsToTxn, kTransactionDenied,
+     "allow * write transaction:x\nallow * write topic:t",
      [](KafkaFixture& kafka) {
          const AddPartitionsToTxnRequest request{{.transactional_id = "x", .topics = {{"t", {0}}}}};
          return of_topic<AddPartitionsToTxnResponse>(kafka, 3, request);
@@ -87,7 +88,7 @@ const AskedApi kAskedApis[] = {
              .error;
      }},
     {ApiKey::kTxnOffsetCommit, kTransactionDenied,
-     "allow * write transaction:x\nallow * read group:g",
+     "allow * write transaction:x\nallow * read group:g\nallow * read topic:t",
      [](KafkaFixture& kafka) {
          const TxnOffsetCommitRequest request{
              .transactional_id = "x", .group_id = "g", .topics = {{"t", {{.index = 0}}}}};
@@ -408,8 +409,8 @@ TEST_F(AccessTest, RulesAreListedAsAcls) {
 
 TEST_F(AccessTest, WhoWouldChangeRulesIsToldWhereTheyAre) {
     allow("allow * all everything");
-    const CreateAclsRequest request{.creations = {{.resource_type = 2, .resource_name = "t"}}};
-    const auto refused = call<CreateAclsResponse>(3, request).results.at(0);
+    const DeleteAclsRequest request{.filters = {{.pattern_type = PatternType::kAny}}};
+    const auto refused = call<DeleteAclsResponse>(3, request).results.at(0);
     EXPECT_EQ(refused.error, ErrorCode::kPolicyViolation);
     EXPECT_NE(refused.error_message->find("client_rules"), std::string::npos);
 }

@@ -12,6 +12,7 @@ using namespace wire;
 
 constexpr std::int8_t kTopic = 2;
 constexpr std::int8_t kBroker = 4;
+constexpr std::string_view kDefaultRetention = "604800000";
 
 class AdminRequestsTest : public ::testing::Test, protected KafkaFixture {
 protected:
@@ -32,7 +33,7 @@ protected:
         request.topics = {std::move(topic)};
         return call<CreatePartitionsResponse>(1, request).results.at(0);
     }
-    std::string retention() { return broker.describe("t")->spec.configs.at(0).value; }
+    std::string retention() { return topic_config("t", "retention.ms"); }
     void commit(const std::string& group) {
         OffsetCommitRequest request{.group_id = group, .generation_id = -1};
         request.topics = {{"t", {{.index = 1, .committed_offset = 5}}}};
@@ -51,7 +52,7 @@ TEST_F(AdminRequestsTest, AlteredConfigsAreAllThatATopicHas) {
     EXPECT_EQ(again.error, ErrorCode::kNone);
     EXPECT_EQ(again.type, kTopic);
     EXPECT_EQ(again.name, "t");
-    EXPECT_EQ(retention(), "-1");  // The default.
+    EXPECT_EQ(retention(), kDefaultRetention);
 }
 
 TEST_F(AdminRequestsTest, IncrementalChangesLeaveTheOthersAlone) {
@@ -59,17 +60,17 @@ TEST_F(AdminRequestsTest, IncrementalChangesLeaveTheOthersAlone) {
     EXPECT_EQ(retention(), "9");
     EXPECT_EQ(broker.last_change.configs.size(), 1u);
     EXPECT_EQ(change({"retention.ms", 1, std::nullopt}).error, ErrorCode::kNone);
-    EXPECT_EQ(retention(), "-1");
+    EXPECT_EQ(retention(), kDefaultRetention);
     for (const std::int8_t list_operation : std::initializer_list<std::int8_t>{2, 3, 9})
         EXPECT_EQ(change({"retention.ms", list_operation, "9"}).error, ErrorCode::kInvalidConfig);
     EXPECT_EQ(change({"retention.ms", 0, std::nullopt}).error, ErrorCode::kInvalidRequest);
-    EXPECT_EQ(retention(), "-1");
+    EXPECT_EQ(retention(), kDefaultRetention);
 }
 
 TEST_F(AdminRequestsTest, WhatIsOnlyValidatedChangesNothing) {
     EXPECT_EQ(alter({.type = kTopic, .name = "t", .configs = {{"retention.ms", "7"}}}, true).error,
               ErrorCode::kNone);
-    EXPECT_EQ(retention(), "-1");
+    EXPECT_EQ(retention(), kDefaultRetention);
     const AlteredResource refused =
         alter({.type = kTopic, .name = "t", .configs = {{"no.such", "7"}}}, true);
     EXPECT_EQ(refused.error, ErrorCode::kInvalidConfig);

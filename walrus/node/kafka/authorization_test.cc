@@ -70,6 +70,7 @@ TEST_F(AuthorizationTest, CreateTopicsReturnsConfigsOnlyWithDescribeConfigs) {
     allow("allow * create topic:u");
     request.validate_only = false;
     const std::uint64_t number = ask(7, request);
+    run_until([&] { return answered(number); });
     const auto created = reply<CreateTopicsResponse>(7, number).topics.at(0);
     EXPECT_EQ(created.error, ErrorCode::kNone);
     EXPECT_EQ(created.num_partitions, -1);

@@ -44,13 +44,14 @@ TEST_F(ConformanceTest, ATruncatedBatchGetsAnErrorThatClientsDoNotRetry) {
 }
 
 TEST_F(ConformanceTest, ABatchOutsideItsTransactionIsAbortableIfTheClientKnowsThatError) {
-    records::RecordBatchBuilder builder({7, 0, 0, true});
+    const auto producer =
+        call<wire::InitProducerIdResponse>(4, wire::InitProducerIdRequest{"id", 60'000});
+    records::RecordBatchBuilder builder({producer.producer_id, producer.producer_epoch, 0, true});
     builder.add({.timestamp_ms = 1});
     const std::string batch = std::move(builder).finish();
     wire::ProduceRequest request = produce_request("t", 0, batch);
     request.transactional_id = "id";
     const auto error_in = [&](std::int16_t version) {
-        broker.find("t", 0)->next_outcome = broker::AppendOutcome::kNotInTransaction;
         return call<wire::ProduceResponse>(version, request).topics.at(0).partitions.at(0).error;
     };
     EXPECT_EQ(error_in(10), ErrorCode::kInvalidTxnState);
@@ -66,7 +67,7 @@ TEST_F(ConformanceTest, OnlyReadCommittedGetsAListOfAbortedTransactions) {
 
 TEST_F(ConformanceTest, OnlyTheLeaderListsTheEarliestOffset) {
     EXPECT_EQ(error_of_list(-2), ErrorCode::kNone);
-    broker.find("t", 0)->leader = 2;
+    move_leader("t", 2);
     EXPECT_EQ(error_of_list(-2), ErrorCode::kNotLeaderOrFollower);
 }
 

@@ -52,8 +52,8 @@ TEST(GoldenRequests, EachIsAnsweredWithAResponseOfItsVersion) {
         std::string frame = begin_request(api, {version, 7, "golden"});
         if (hex != "-") frame += from_hex(hex);
         const std::uint64_t number = kafka.send(as_bytes(frame).subspan(4));
-        kafka.loop.advance_ms(200'000);  // Whatever it waits for.
-        ASSERT_TRUE(kafka.answered(number));
+        ASSERT_TRUE(kafka.run_until([&] { return kafka.answered(number); }, 200'000));
+        kafka.skip_ms(200'000);  // No timer may respond a second time.
         EXPECT_FALSE(kafka.closed(number));
         EXPECT_TRUE(can_be_read(api, kafka.replies->sent[number]->bytes, version, 7));
         ++requests;

@@ -22,15 +22,16 @@ void run(Bytes input) {
             std::min<std::size_t>(load_le<std::uint16_t>(input.data()), input.size() - 2);
         numbers.push_back(kafka.send(input.subspan(2, size)));
         input = input.subspan(2 + size);
-        kafka.loop.advance_ms(50);
+        kafka.advance_ms(50);
         // A connection takes no request while a Fetch is waiting.
-        if (kafka.service->counters().waiting_fetches > 0) kafka.loop.advance_ms(61'000);
+        if (kafka.service->counters().waiting_fetches > 0) kafka.skip_ms(61'000);
     }
-    kafka.loop.advance_ms(2'000'000);
+    // Sessions and transactions expire in these steps.
+    for (std::uint64_t step_ms = 1'000; step_ms < 2'000'000; step_ms *= 2) kafka.skip_ms(step_ms);
     for (const std::uint64_t number : numbers)
-        if (!kafka.answered(number)) std::abort();  // Somebody would wait for ever.
+        if (!kafka.run_until([&] { return kafka.answered(number); })) std::abort();
     kafka.handler.reset();
-    kafka.service.reset();
+    kafka.stop();
     if (kafka.loop.timers() != 0) std::abort();
 }
 

@@ -8,37 +8,33 @@ namespace {
 
 using namespace wire;
 
-class QuotaThrottleTest : public ::testing::Test, protected KafkaFixture, private broker::Notebook {
+class QuotaThrottleTest : public ::testing::Test, protected KafkaFixture {
 protected:
-    QuotaThrottleTest() {
-        create("t");
-        guard.follow(this);
-    }
+    QuotaThrottleTest() { create("t"); }
 
-    void set_quota(const std::string& name, std::uint64_t rate) {
-        stored_ = AccessBook{.limits = {{"ANONYMOUS", {{name, rate}}}}}.encode();
-        ++edition_;
+    // Uses the connection of an operator, because the client's connection may be muted.
+    void set_quota(const std::string& name, double rate) {
+        auto client = std::exchange(handler, service->make_handler("10.0.0.8:40312"));
+        const AlterClientQuotasRequest request{
+            {{.entity = {{"user", "ANONYMOUS"}}, .changes = {{name, rate}}}}};
+        EXPECT_EQ(call<AlterClientQuotasResponse>(1, request).results.at(0).error,
+                  ErrorCode::kNone);
+        handler = std::move(client);
         guard.catch_up();
     }
     bool is_muted() { return !handler->may_take({}, 0); }
     void reconnect() { handler = service->make_handler("10.0.0.7:40313"); }
     std::uint64_t send_produce(std::int16_t version) {
-        return ask(version, produce_request("t", 0, batch_));
+        const std::uint64_t number = ask(version, produce_request("t", 0, batch_));
+        run();
+        return number;
     }
     static std::size_t record_bytes(const FetchResponse& response) {
         return response.topics.at(0).partitions.at(0).records.value_or(Bytes()).size();
     }
 
 private:
-    std::uint64_t edition() const override { return edition_; }
-    std::vector<std::string> names(const std::string&) const override { return {}; }
-    std::string_view read(std::string_view) const override { return stored_; }
-    void write(std::string, Edit, broker::StatusCallback) override {}
-    void read_barrier(broker::StatusCallback done) override { done({}); }
-
     const std::string batch_ = batch_of({std::string(5'000, 'x')});
-    std::string stored_;
-    std::uint64_t edition_ = 1;
 };
 
 TEST_F(QuotaThrottleTest, AProducerIsAnsweredImmediatelyAndThenMutedForTheReportedTime) {
@@ -47,9 +43,9 @@ TEST_F(QuotaThrottleTest, AProducerIsAnsweredImmediatelyAndThenMutedForTheReport
     EXPECT_EQ(response.topics.at(0).partitions.at(0).error, ErrorCode::kNone);
     EXPECT_NEAR(response.throttle_time_ms, 4'100, 100);
     EXPECT_EQ(guard.throttled_responses(), 1U);
-    loop.advance_ms(static_cast<std::uint64_t>(response.throttle_time_ms) - 1);
+    advance_ms(static_cast<std::uint64_t>(response.throttle_time_ms) - 1);
     EXPECT_TRUE(is_muted());
-    loop.advance_ms(1);
+    advance_ms(1);
     EXPECT_FALSE(is_muted());
 }
 
@@ -61,16 +57,16 @@ TEST_F(QuotaThrottleTest, AConnectionNeverWaitsLongerThanItWasTold) {
     EXPECT_FALSE(is_muted());
     EXPECT_GT(reply<ProduceResponse>(9, send_produce(9)).throttle_time_ms, 9'000);
     handler.swap(other);
-    loop.advance_ms(static_cast<std::uint64_t>(first.throttle_time_ms));
+    advance_ms(static_cast<std::uint64_t>(first.throttle_time_ms));
     EXPECT_FALSE(is_muted());
 }
 
 TEST_F(QuotaThrottleTest, AnOldVersionGetsItsResponseAfterTheThrottleTime) {
     set_quota("producer_byte_rate", 1'000);
     const std::uint64_t request = send_produce(5);
-    loop.advance_ms(4'000);
+    advance_ms(4'000);
     EXPECT_FALSE(answered(request));
-    loop.advance_ms(300);
+    advance_ms(300);
     EXPECT_GT(reply<ProduceResponse>(5, request).throttle_time_ms, 4'000);
     const std::uint64_t last = send_produce(5);
     handler->on_input_end();
@@ -117,7 +113,7 @@ TEST_F(QuotaThrottleTest, ManyConnectionsTakeTurnsWithinOneFetchQuota) {
             }
             handler.swap(connections[i]);
         }
-        loop.advance_ms(20);
+        advance_ms(20);
     }
     for (const int count : batches) EXPECT_GE(count, 2);
 }
@@ -127,14 +123,16 @@ TEST_F(QuotaThrottleTest, FetchesThatWaitAtTheEndShareTheQuota) {
     FetchRequest request = fetch_request("t", 0);
     request.max_wait_ms = 500;
     std::vector<std::unique_ptr<net::ConnectionHandler>> connections;
-    for (int i = 0; i < 3; ++i) {
-        ask(12, request);
+    std::array<std::uint64_t, 3> fetches = {};
+    for (std::uint64_t& fetch : fetches) {
+        fetch = ask(12, request);
         connections.push_back(std::exchange(handler, service->make_handler("10.0.0.7:40313")));
     }
     send_produce(9);
-    loop.advance_ms(10);
+    advance_ms(10);
     std::size_t total = 0;
-    for (std::uint64_t i = 0; i < 3; ++i) total += record_bytes(reply<FetchResponse>(12, i));
+    for (const std::uint64_t fetch : fetches)
+        total += record_bytes(reply<FetchResponse>(12, fetch));
     EXPECT_EQ(total / 5'000, 1U);
 }
 
@@ -146,11 +144,11 @@ TEST_F(QuotaThrottleTest, ReconnectingDoesNotEvadeTheFetchQuota) {
     const auto withheld = call<FetchResponse>(12, fetch_request("t", 0));
     EXPECT_EQ(record_bytes(withheld), 0U);
     EXPECT_GT(withheld.throttle_time_ms, 4'000);
-    loop.advance_ms(static_cast<std::uint64_t>(withheld.throttle_time_ms));
+    advance_ms(static_cast<std::uint64_t>(withheld.throttle_time_ms));
     const std::uint64_t old_version = ask(7, fetch_request("t", 0));
-    loop.run();
+    run();
     EXPECT_FALSE(answered(old_version));
-    loop.advance_ms(6'000);
+    advance_ms(6'000);
     EXPECT_GT(record_bytes(reply<FetchResponse>(7, old_version)), 5'000U);
 }
 

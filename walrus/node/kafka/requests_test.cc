@@ -25,7 +25,7 @@ protected:
             request.member_id = first.member_id;
         }
         const std::uint64_t number = ask(version, request);
-        loop.advance_ms(500);
+        advance_ms(500);
         return reply<JoinGroupResponse>(version, number);
     }
     SyncGroupResponse sync(const JoinGroupResponse& joined) {
@@ -82,19 +82,19 @@ TEST_F(RequestsTest, WhatNeedsAllTopicsWaitsForTheNodeToCatchUp) {
     MetadataRequest all;
     all.topics = std::nullopt;
     const std::uint64_t in_vain = ask(8, all);
-    loop.advance_ms(1'900);
+    advance_ms(1'900);
     EXPECT_FALSE(answered(in_vain));
-    loop.advance_ms(200);
+    advance_ms(200);
     EXPECT_TRUE(answered(in_vain));
 
     const std::uint64_t list = ask(8, all);
     const std::uint64_t change = ask(0, IncrementalAlterConfigsRequest{.resources = {{2, "t"}}});
-    loop.advance_ms(100);
+    advance_ms(100);
     EXPECT_FALSE(answered(list));
     EXPECT_FALSE(answered(change));
     notes.applied = 1;
     notes.barrier({});
-    loop.advance_ms(10);
+    advance_ms(10);
     EXPECT_TRUE(answered(list));
     EXPECT_TRUE(answered(change));
     broker.notes = nullptr;
@@ -120,7 +120,7 @@ TEST_F(RequestsTest, MetadataTellsWhereEveryPartitionIs) {
         request.topics = {{{"t"}}};
         const auto response = call<MetadataResponse>(version, request);
         ASSERT_EQ(response.brokers.size(), 1u);
-        EXPECT_EQ(response.brokers[0].host, "walrus.test");
+        EXPECT_EQ(response.brokers[0].host, "broker1");
         EXPECT_EQ(response.brokers[0].port, 9092);
         ASSERT_EQ(response.topics.size(), 1u);
         ASSERT_EQ(response.topics[0].partitions.size(), 2u);
@@ -128,46 +128,46 @@ TEST_F(RequestsTest, MetadataTellsWhereEveryPartitionIs) {
         EXPECT_EQ(part.index, 1);
         EXPECT_EQ(part.leader_id, 1);
         EXPECT_EQ(part.replica_nodes, std::vector<std::int32_t>{1});
-        EXPECT_EQ(part.leader_epoch, version >= 7 ? 3 : -1);
+        EXPECT_EQ(part.leader_epoch, version >= 7 ? leader_epoch("t") : -1);
         EXPECT_EQ(response.controller_id, version >= 1 ? 1 : -1);
-        EXPECT_EQ(response.cluster_id.value_or(""), version >= 2 ? "memory" : "");
+        EXPECT_EQ(response.cluster_id.value_or(""),
+                  version >= 2 ? broker.cluster().cluster_id : "");
     }
 }
 
 TEST_F(RequestsTest, WhoLeadsElsewhereIsToldWhenASuccessorHadTimeToCome) {
-    broker.described.metadata.emplace();  // There are other nodes.
     MetadataRequest request;
     request.topics = {{{"t"}}};
-    EXPECT_EQ(call<MetadataResponse>(7, request).topics[0].partitions[0].leader_id, 1) << "at once";
-    broker.find("t", 0)->leader = 2;
+    EXPECT_EQ(reply<MetadataResponse>(7, ask(7, request)).topics[0].partitions[0].leader_id, 1)
+        << "at once";
+    broker.probe("t", 0).leader = 2;
     const std::uint64_t asked = ask(7, request);
-    broker.find("t", 0)->leader = -1;
-    loop.advance_ms(100);
+    broker.probe("t", 0).leader = -1;
+    advance_ms(100);
     EXPECT_FALSE(answered(asked));
-    broker.find("t", 0)->leader = 3;
-    loop.advance_ms(10);
+    broker.probe("t", 0).leader = 3;
+    advance_ms(10);
     EXPECT_EQ(reply<MetadataResponse>(7, asked).topics[0].partitions[0].leader_id, 3);
     // Nobody comes: the client is told so.
-    broker.find("t", 0)->leader = -1;
+    broker.probe("t", 0).leader = -1;
     const std::uint64_t in_vain = ask(7, request);
-    loop.advance_ms(600);
+    advance_ms(600);
     EXPECT_EQ(reply<MetadataResponse>(7, in_vain).topics[0].partitions[0].error,
               ErrorCode::kLeaderNotAvailable);
 }
 
 TEST_F(RequestsTest, ALeaderThatDiedAsTheControllerIsNotToldDuringTheElection) {
-    broker.described.metadata.emplace();
     MetadataRequest request;
     request.topics = {{{"t"}}};
-    broker.find("t", 0)->leader = broker.described.controller = 2;
+    broker.probe("t", 0).leader = broker.controller = 2;
     const std::uint64_t asked = ask(7, request);
-    broker.described.controller = -1;
-    loop.advance_ms(100);
-    broker.described.controller = 1;
-    loop.advance_ms(20);
+    broker.controller = -1;
+    advance_ms(100);
+    broker.controller = 1;
+    advance_ms(20);
     EXPECT_FALSE(answered(asked));
-    broker.find("t", 0)->leader = 3;
-    loop.advance_ms(50);
+    broker.probe("t", 0).leader = 3;
+    advance_ms(50);
     const auto told = reply<MetadataResponse>(7, asked);
     EXPECT_EQ(told.topics[0].partitions[0].leader_id, 3);
     EXPECT_EQ(told.controller_id, 1);
@@ -202,7 +202,7 @@ TEST_F(RequestsTest, ATopicIsMadeWhenAProducerAsksForIt) {
 }
 
 TEST(Requests, NoTopicIsMadeWhenThatIsSwitchedOff) {
-    KafkaFixture kafka({.auto_create_topics = false});
+    KafkaFixture kafka({.config = [](Config& config) { config.auto_create_topics = false; }});
     MetadataRequest request;
     request.topics = {{{"new"}}};
     EXPECT_EQ(kafka.call<MetadataResponse>(4, request).topics[0].error,
@@ -227,18 +227,19 @@ TEST_F(RequestsTest, TheCoordinatorOfAGroupIsThisBroker) {
             call<FindCoordinatorResponse>(version, FindCoordinatorRequest{.key = "g"});
         EXPECT_EQ(found.error, ErrorCode::kNone);
         EXPECT_EQ(found.node_id, 1);
-        EXPECT_EQ(found.host, "walrus.test");
+        EXPECT_EQ(found.host, "broker1");
         EXPECT_EQ(found.port, 9092);
     }
 }
 
 TEST_F(RequestsTest, TheCoordinatorOfAGroupIsTheControllerOfACluster) {
-    broker.described.brokers.push_back({.id = 2, .kafka_host = "other.test", .kafka_port = 9093});
-    broker.described.controller = 2;
+    broker_sim::BrokerHost& other = add_broker();
+    handler = other.server().kafka_service().make_handler("10.0.0.7:40312");
     const FindCoordinatorRequest request{.key = "g"};
-    EXPECT_EQ(call<FindCoordinatorResponse>(2, request).node_id, 2);
-    EXPECT_EQ(call<FindCoordinatorResponse>(2, request).port, 9093);
-    broker.described.controller = -1;
+    EXPECT_EQ(call<FindCoordinatorResponse>(2, request).node_id, 1);
+    EXPECT_EQ(call<FindCoordinatorResponse>(2, request).host, "broker1");
+    stop();
+    ASSERT_TRUE(run_until([&] { return other.broker().cluster().controller < 0; }));
     EXPECT_EQ(call<FindCoordinatorResponse>(2, request).error, ErrorCode::kCoordinatorNotAvailable);
 }
 
@@ -254,7 +255,7 @@ TEST_F(RequestsTest, OffsetsAreListedByEndAndByTime) {
     };
     EXPECT_EQ(at(-1).offset, 4);
     EXPECT_EQ(at(-2).offset, 0);
-    EXPECT_EQ(at(-1).leader_epoch, 3);
+    EXPECT_EQ(at(-1).leader_epoch, leader_epoch("t"));
     EXPECT_EQ(at(0).offset, 0);
     EXPECT_EQ(at(1001).offset, 1) << "the record, not its batch";
     EXPECT_EQ(at(1001).timestamp, 1001);
@@ -270,13 +271,15 @@ TEST_F(RequestsTest, OffsetsAreListedByEndAndByTime) {
 
 TEST_F(RequestsTest, AListedOffsetHasTheLeaderEpochOfItsRecord) {
     produce("t", {"a", "b"}, 1000);
-    broker.find("t", 0)->epoch_start = Offset{2};
+    const std::int32_t written = leader_epoch("t");
+    const std::int32_t current = raise_leader_epoch("t");
+    ASSERT_GT(current, written);
     const auto epoch_at = [&](std::int64_t time) {
         const ListOffsetsRequest request{.topics = {{"t", {{.timestamp = time}}}}};
         return call<ListOffsetsResponse>(10, request).topics.at(0).partitions.at(0).leader_epoch;
     };
-    for (const std::int64_t time : {-2, -3, -4, 1001}) EXPECT_EQ(epoch_at(time), 2) << time;
-    EXPECT_EQ(epoch_at(-1), 3);
+    for (const std::int64_t time : {-2, -3, -4, 1001}) EXPECT_EQ(epoch_at(time), written) << time;
+    EXPECT_EQ(epoch_at(-1), current);
     EXPECT_EQ(epoch_at(9000), -1);
 }
 
@@ -286,25 +289,26 @@ TEST_F(RequestsTest, WhereNothingIsThereIsNoOffset) {
     const auto response = call<ListOffsetsResponse>(5, request);
     EXPECT_EQ(response.topics[0].partitions[0].error, ErrorCode::kUnknownTopicOrPartition);
     EXPECT_EQ(response.topics[1].partitions[0].error, ErrorCode::kUnknownTopicOrPartition);
-    request.topics = {{"t", {{.current_leader_epoch = 4, .timestamp = -1}}}};
+    request.topics = {{"t", {{.current_leader_epoch = leader_epoch("t") + 1, .timestamp = -1}}}};
     EXPECT_EQ(call<ListOffsetsResponse>(5, request).topics[0].partitions[0].error,
               ErrorCode::kUnknownLeaderEpoch);
 }
 
 TEST_F(RequestsTest, AnEpochEndsWhereTheLogDoes) {
     produce("t", {"a", "b"});
+    const std::int32_t current = raise_leader_epoch("t");
     const auto end = [&](std::int32_t epoch) {
         OffsetForLeaderEpochRequest request;
         request.topics = {{"t", {{.leader_epoch = epoch}}}};
         return call<OffsetForLeaderEpochResponse>(3, request).topics.at(0).partitions.at(0);
     };
-    EXPECT_EQ(end(3).end_offset, 2);
-    EXPECT_EQ(end(2).end_offset, 2);
-    EXPECT_EQ(end(2).leader_epoch, 2);
-    EXPECT_EQ(end(4).end_offset, -1);
-    EXPECT_EQ(end(4).leader_epoch, -1);
-    broker.find("t", 0)->leader = 2;
-    EXPECT_EQ(end(3).error, ErrorCode::kNotLeaderOrFollower);
+    EXPECT_EQ(end(current).end_offset, 2);
+    EXPECT_EQ(end(current - 1).end_offset, 2);
+    EXPECT_EQ(end(current - 1).leader_epoch, current - 1);
+    EXPECT_EQ(end(current + 1).end_offset, -1);
+    EXPECT_EQ(end(current + 1).leader_epoch, -1);
+    move_leader("t", 2);
+    EXPECT_EQ(end(current).error, ErrorCode::kNotLeaderOrFollower);
 }
 
 TEST_F(RequestsTest, RecordsAreDeletedUpToAnOffset) {
@@ -333,7 +337,7 @@ TEST_F(RequestsTest, TopicsAreMadeAsAsked) {
     for (const CreateTopicResult& result : response.topics)
         EXPECT_EQ(result.error, ErrorCode::kNone) << result.error_message.value_or("");
     EXPECT_EQ(broker.describe("a")->spec.partitions, 3u);
-    EXPECT_EQ(broker.describe("a")->spec.configs[0].value, "1000");
+    EXPECT_EQ(topic_config("a", "retention.ms"), "1000");
     EXPECT_EQ(broker.describe("b")->spec.partitions, 1u);
     EXPECT_EQ(broker.describe("c")->spec.partitions, 2u);
 }
@@ -402,12 +406,10 @@ TEST_F(RequestsTest, DeleteTopicsReportsAResultPerTopic) {
 }
 
 TEST(Requests, ConfigsOfTopicsAndOfTheBrokerAreTold) {
-    KafkaOptions options;
-    options.broker_configs = {{"log.dirs", "/data", false}, {"num.workers", "2", true}};
-    KafkaFixture kafka(options);
+    KafkaFixture kafka;
     kafka.create("t");
     DescribeConfigsRequest request;
-    request.resources = {{.type = 2, .name = "t"},
+    request.resources = {{.type = 2, .name = "t", .config_names = {{"retention.ms"}}},
                          {.type = 4, .name = "1", .config_names = {{"log.dirs"}}},
                          {.type = 4, .name = "2"},
                          {.type = 2, .name = "nothing"},
@@ -420,7 +422,7 @@ TEST(Requests, ConfigsOfTopicsAndOfTheBrokerAreTold) {
         EXPECT_EQ(response.resources[0].configs[0].source, version == 0 ? -1 : 5);
         EXPECT_EQ(response.resources[0].configs[0].type, version < 3 ? 0 : 5) << "a long";
         ASSERT_EQ(response.resources[1].configs.size(), 1u);
-        EXPECT_EQ(response.resources[1].configs[0].value, "/data");
+        EXPECT_EQ(response.resources[1].configs[0].value, "data/node_1");
         EXPECT_TRUE(response.resources[1].configs[0].is_read_only);
         EXPECT_EQ(response.resources[2].error, ErrorCode::kInvalidRequest);
         EXPECT_EQ(response.resources[3].error, ErrorCode::kUnknownTopicOrPartition);
@@ -431,16 +433,18 @@ TEST(Requests, ConfigsOfTopicsAndOfTheBrokerAreTold) {
 TEST_F(RequestsTest, WhoAsksForNoNamesGetsAllConfigs) {
     DescribeConfigsRequest request;
     request.resources = {{.type = 2, .name = "t", .config_names = std::vector<std::string>()}};
-    EXPECT_EQ(call<DescribeConfigsResponse>(1, request).resources[0].configs.size(), 1u);
+    EXPECT_EQ(call<DescribeConfigsResponse>(1, request).resources[0].configs.size(),
+              broker.describe("t")->spec.configs.size());
 }
 
 TEST_F(RequestsTest, AWarningAboutConfigsComesWithTheAnswer) {
-    broker.warning = "retention.ms=5 is short";
     CreateTopicsRequest request;
-    request.topics = {{.name = "a", .configs = {{"retention.ms", "5"}}}, {.name = "b"}};
+    request.topics = {{.name = "a", .configs = {{"file.delete.delay.ms", "5"}}}, {.name = "b"}};
     const auto response = call<CreateTopicsResponse>(4, request);
     EXPECT_EQ(response.topics[0].error, ErrorCode::kNone);
-    EXPECT_EQ(response.topics[0].error_message, "retention.ms=5 is short");
+    EXPECT_EQ(
+        response.topics[0].error_message,
+        "file.delete.delay.ms=5 is kept and has no effect: files are deleted without a delay");
     EXPECT_EQ(response.topics[1].error_message, std::nullopt);
 }
 
@@ -481,7 +485,7 @@ TEST_F(RequestsTest, WhoWaitsForMembersIsAnsweredWhenItsConnectionEnds) {
     EXPECT_FALSE(answered(waits)) << "the other member has not come yet";
     handler->on_input_end();
     EXPECT_EQ(reply<JoinGroupResponse>(3, waits).error, ErrorCode::kCoordinatorNotAvailable);
-    loop.advance_ms(1'000'000);  // And not once more when the group comes to it.
+    advance_ms(1'000'000);  // And not once more when the group comes to it.
 }
 
 TEST_F(RequestsTest, GroupsAreDescribedAndListed) {
@@ -621,7 +625,7 @@ TEST_F(RequestsTest, UnknownApisAndVersionsCloseTheirConnection) {
 }
 
 TEST(Requests, MoreElementsThanAreAllowedAreRefusedBeforeAnyIsLookedAt) {
-    KafkaFixture kafka({.max_request_elements = 50});
+    KafkaFixture kafka({.kafka = [](KafkaOptions& options) { options.max_request_elements = 50; }});
     OffsetFetchRequest request{.group_id = "g"};
     request.topics = {{{"t", std::vector<std::int32_t>(40)}}};
     EXPECT_FALSE(kafka.closed(kafka.ask(5, request)));

@@ -61,8 +61,9 @@ protected:
     void admit(bool is_required, std::uint64_t max_session_ms = 0) {
         const auto secret =
             protocol::make_secret(protocol::ScramHash::kSha256, "pencil", kSalt, 4096);
-        auto users = Users::parse(
-            "users.txt", "alice SCRAM-SHA-256 " + protocol::secret_text(secret), kafka_.random);
+        auto users =
+            Users::parse("users.txt", "alice SCRAM-SHA-256 " + protocol::secret_text(secret),
+                         kafka_.simulation.random());
         ASSERT_TRUE(users) << users.error().message;
         kafka_.service->admit({.users = *std::move(users),
                                .is_required = is_required,
@@ -86,7 +87,7 @@ protected:
     }
     bool is_served() {
         const std::uint64_t asked = kafka_.ask(1, MetadataRequest{});
-        kafka_.loop.run();
+        kafka_.run();
         return !kafka_.closed(asked);
     }
 
@@ -123,7 +124,7 @@ TEST_F(SaslTest, AWrongPasswordIsToldLateAndEndsTheConnection) {
     for (const std::string user : {"alice", "mallory"}) {
         const std::uint64_t asked = log_in(user, "pen");
         EXPECT_FALSE(kafka_.answered(asked));
-        kafka_.loop.advance_ms(100);
+        kafka_.advance_ms(100);
         ASSERT_TRUE(kafka_.closed(asked));
         const auto answer = kafka_.reply<SaslAuthenticateResponse>(2, asked);
         EXPECT_EQ(answer.error, ErrorCode::kSaslAuthenticationFailed);
@@ -143,9 +144,9 @@ TEST_F(SaslTest, AnExpiredSessionDoesNotContinueAsAnonymous) {
     admit(false, 5'000);
     const std::uint64_t done = log_in("alice", "pencil");
     EXPECT_EQ(kafka_.reply<SaslAuthenticateResponse>(2, done).session_lifetime_ms, 5'000);
-    kafka_.loop.advance_ms(4'000);
+    kafka_.advance_ms(4'000);
     EXPECT_TRUE(is_served());
-    kafka_.loop.advance_ms(1'000);
+    kafka_.advance_ms(1'000);
     EXPECT_FALSE(is_served());
     EXPECT_EQ(kafka_.service->counters().expired_sessions, 1U);
 }
@@ -153,7 +154,7 @@ TEST_F(SaslTest, AnExpiredSessionDoesNotContinueAsAnonymous) {
 TEST_F(SaslTest, AnIdleConnectionReauthenticatesAfterItsSessionHasExpired) {
     admit(true, 5'000);
     log_in("alice", "pencil");
-    kafka_.loop.advance_ms(9'000);
+    kafka_.advance_ms(9'000);
     log_in("alice", "pencil");
     EXPECT_TRUE(is_served());
 }

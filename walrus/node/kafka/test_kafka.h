@@ -1,4 +1,4 @@
-// What the tests of this folder share: a service over a broker in memory, asked in frames.
+// What the tests of this folder share: a connection to the Kafka service of a TestNode.
 #pragma once
 
 #include <deque>
@@ -9,18 +9,12 @@
 #include <vector>
 
 #include "walrus/base/assert.h"
-#include "walrus/base/random.h"
-#include "walrus/broker/testing/test_memory_broker.h"
-#include "walrus/broker/testing/test_offset_store.h"
 #include "walrus/net/memory_budget.h"
 #include "walrus/node/kafka/requests.h"
+#include "walrus/node/testing/test_node.h"
 #include "walrus/records/record_batch_builder.h"
-#include "walrus/testing/manual_loop.h"
 
 namespace walrus::node::kafka {
-
-using broker::MemoryBroker;
-using broker::MemoryPartition;
 
 // A connection's end of the replies.
 class Replies final : public net::ReplySink {
@@ -53,13 +47,8 @@ inline std::string batch_of(const std::vector<std::string>& values, std::int64_t
     return std::move(builder).finish();
 }
 
-struct KafkaFixture {
-    explicit KafkaFixture(KafkaOptions options = {}) {
-        service = std::make_unique<KafkaService>(
-            KafkaService::Parts{broker, *offsets, loop, random, &guard, memory},
-            std::move(options));
-        handler = service->make_handler("10.0.0.7:40312");
-    }
+struct KafkaFixture : TestNode {
+    explicit KafkaFixture(const TestNodeOptions& options = {}) : TestNode(options) {}
 
     // --- frames ---
     // Sends a frame (without its length); returns its number.
@@ -94,20 +83,15 @@ struct KafkaFixture {
             as_bytes(bytes).subspan(4), {version, correlation(number), {}});
         return std::move(response).value();
     }
+    // Lets time pass only if the response needs it.
     template <class Response, class Request>
     Response call(std::int16_t version, const Request& request) {
         const std::uint64_t number = ask(version, request);
-        loop.run();
+        run_until([&] { return answered(number); });
         return reply<Response>(version, number);
     }
 
     // --- what most tests need ---
-    void create(const std::string& name, std::uint32_t partitions = 1) {
-        Status status = Error{Errc::kTimeout, "not answered"};
-        broker.create_topic({.name = name, .partitions = partitions}, false,
-                            [&](Status answered) { status = std::move(answered); });
-        WALRUS_ASSERT(status.has_value());
-    }
     wire::ProduceRequest produce_request(const std::string& topic, std::int32_t partition,
                                          const std::string& batch) const {
         wire::ProduceRequest request{.acks = -1, .timeout_ms = 5000};
@@ -127,16 +111,9 @@ struct KafkaFixture {
         return request;
     }
 
-    testing::ManualLoop loop;
-    const std::shared_ptr<net::MemoryBudget> memory = std::make_shared<net::MemoryBudget>(loop);
-    SeededRandom random{1};
-    Guard guard{loop};  // Without rules: everybody may do everything.
-    MemoryBroker broker;
-    const std::unique_ptr<broker::TestOffsetStore> offsets =
-        std::make_unique<broker::TestOffsetStore>(loop);
     std::shared_ptr<Replies> replies = std::make_shared<Replies>();
-    std::unique_ptr<KafkaService> service;
-    std::unique_ptr<net::ConnectionHandler> handler;
+    KafkaService* const service = &host.server().kafka_service();
+    std::unique_ptr<net::ConnectionHandler> handler = service->make_handler("10.0.0.7:40312");
 
 private:
     std::uint64_t next_ = 0;

@@ -90,8 +90,11 @@ TEST_F(VersionsTest, WhoMakesATopicIsToldWhatItIs) {
     EXPECT_EQ(made.num_partitions, 3);
     EXPECT_EQ(made.replication_factor, 1);
     ASSERT_TRUE(made.configs);
-    EXPECT_EQ(made.configs->at(0).value, "5000");
-    EXPECT_EQ(made.configs->at(0).source, 1);
+    const auto retention = std::ranges::find_if(
+        *made.configs, [](const auto& each) { return each.name == "retention.ms"; });
+    ASSERT_NE(retention, made.configs->end());
+    EXPECT_EQ(retention->value, "5000");
+    EXPECT_EQ(retention->source, 1);
     const auto refused = call<CreateTopicsResponse>(7, request).topics.at(0);
     EXPECT_EQ(refused.error, ErrorCode::kTopicAlreadyExists);
     EXPECT_EQ(refused.num_partitions, -1);
@@ -152,19 +155,21 @@ TEST_F(VersionsTest, WhatIsInADirectoryIsTold) {
 // --- who is there ---
 
 TEST_F(VersionsTest, AFencedBrokerIsDescribedOnlyOnRequest) {
-    broker.described.brokers.push_back({.id = 2, .is_fenced = true, .is_in_metadata = false});
-    EXPECT_EQ(call<MetadataResponse>(9, MetadataRequest{}).brokers.size(), 1U);
-    EXPECT_EQ(call<DescribeClusterResponse>(2, DescribeClusterRequest{}).brokers.size(), 1U);
+    add_broker();
+    add_broker().crash(testing::CrashKind::kKill);
+    ASSERT_TRUE(run_until([&] { return !broker.cluster().brokers.at(2).is_in_metadata; }, 600'000));
+    EXPECT_EQ(call<MetadataResponse>(9, MetadataRequest{}).brokers.size(), 2U);
+    EXPECT_EQ(call<DescribeClusterResponse>(2, DescribeClusterRequest{}).brokers.size(), 2U);
     const DescribeClusterRequest all{.include_fenced_brokers = true};
-    EXPECT_TRUE(call<DescribeClusterResponse>(2, all).brokers.at(1).is_fenced);
+    EXPECT_TRUE(call<DescribeClusterResponse>(2, all).brokers.at(2).is_fenced);
 }
 
 TEST_F(VersionsTest, TheClusterIsDescribed) {
     const auto cluster = call<DescribeClusterResponse>(2, DescribeClusterRequest{});
-    EXPECT_EQ(cluster.cluster_id, "memory");
+    EXPECT_EQ(cluster.cluster_id, broker.cluster().cluster_id);
     EXPECT_EQ(cluster.controller_id, 1);
     ASSERT_EQ(cluster.brokers.size(), 1U);
-    EXPECT_EQ(cluster.brokers[0].host, "walrus.test");
+    EXPECT_EQ(cluster.brokers[0].host, "broker1");
     EXPECT_EQ(call<DescribeClusterResponse>(1, DescribeClusterRequest{.endpoint_type = 2}).error,
               ErrorCode::kMismatchedEndpointType);
 }
@@ -227,7 +232,7 @@ TEST_F(VersionsTest, AMemberSaysWhatItTakesForTheGroupsProtocol) {
                           .protocol_type = "consumer"};
     join.protocols = {{"range", as_bytes("subscription")}};
     const std::uint64_t number = ask(9, join);
-    loop.advance_ms(500);
+    advance_ms(500);
     const auto joined = reply<JoinGroupResponse>(9, number);
     EXPECT_EQ(joined.protocol_type, "consumer");
     EXPECT_EQ(joined.protocol_name, "range");

@@ -19,6 +19,8 @@
 #include "walrus/objectstore/object_store.h"
 
 namespace walrus::broker {
+class Broker;
+class RecordService;
 struct ClusterBrokerOptions;
 struct RemoteOptions;
 }  // namespace walrus::broker
@@ -67,6 +69,13 @@ struct FurtherLoops {
     std::shared_ptr<const void> owner = {};
 };
 
+// What the request handlers use.  A test may substitute wrappers, which must outlive the Server.
+struct HandlerParts {
+    broker::Broker* broker = nullptr;
+    broker::RecordService* records = nullptr;
+    net::Loop* main_loop = nullptr;
+};
+
 // Changes constants that are not settings, after the settings have been applied.  A simulation
 // shrinks sizes and intervals, so that a short run crosses their boundaries.
 struct Tuning {
@@ -74,6 +83,7 @@ struct Tuning {
     std::function<void(broker::ClusterBrokerOptions&)> broker = [](auto&) {};
     std::function<void(broker::RemoteOptions&)> remote = [](auto&) {};
     std::function<void(kafka::KafkaOptions&)> kafka = [](auto&) {};
+    std::function<void(HandlerParts&)> handlers = [](auto&) {};
 };
 
 // It must outlive its Server.  Every loop that is passed to it must be one of its own.

@@ -4,6 +4,6 @@ walrus_room(node_text
   DEPS         walrus::base walrus::broker walrus::net walrus::node_access
                walrus::protocol
   PRIVATE_DEPS fmt::fmt nlohmann_json::nlohmann_json
-  TESTS        text_handler_test.cc ../../broker/testing/test_world.cc
-  TEST_DEPS    walrus::testing
+  TESTS        text_handler_test.cc
+  TEST_DEPS    walrus_test_node
 )

@@ -5,13 +5,12 @@
 
 #include <map>
 #include <nlohmann/json.hpp>
-#include <optional>
 #include <string>
 #include <vector>
 
-#include "walrus/broker/testing/test_memory_broker.h"
-#include "walrus/broker/testing/test_world.h"
+#include "walrus/node/testing/test_node.h"
 #include "walrus/node/text/text_reply.h"
+#include "walrus/records/record_batch_builder.h"
 
 namespace walrus::node {
 namespace {
@@ -28,18 +27,13 @@ public:
     std::map<std::uint64_t, std::string> by_request;
 };
 
-// The service as walrusd wires it, over a real broker on a simulated disk.
-class TextHandlerTest : public ::testing::Test {
+class TextHandlerTest : public ::testing::Test, protected TestNode {
 protected:
-    TextHandlerTest() {
-        world_.make(1);
-        connect(world_[1], world_[1]);
-    }
-
-    void connect(broker::Broker& broker, broker::RecordService& records) {
-        handler_.reset();
-        service_.emplace(broker, records, &guard_);
-        handler_ = service_->make_handler("10.0.0.7:40312");
+    // Appends the values as one batch.
+    void produce(const std::string& topic, const std::vector<std::string>& values) {
+        records::RecordBatchBuilder builder;
+        for (const std::string& value : values) builder.add({.value = as_bytes(value)});
+        append_to(topic, 0, std::move(builder).finish());
     }
     // Sends a command and returns its number.
     std::uint64_t send(std::string_view command) {
@@ -48,7 +42,7 @@ protected:
     }
     // Waits for the reply and returns its text, or "(none)" if the request was skipped.
     std::string reply_to(std::uint64_t request) {
-        EXPECT_TRUE(world_.run_until([&] { return replies_->by_request.contains(request); }));
+        EXPECT_TRUE(run_until([&] { return replies_->by_request.contains(request); }));
         const std::string& frame = replies_->by_request[request];
         if (frame.size() < 4) return "(none)";
         EXPECT_EQ(load_le<std::uint32_t>(as_bytes(frame).data()), frame.size() - 4);
@@ -56,10 +50,8 @@ protected:
     }
     std::string ask(std::string_view command) { return reply_to(send(command)); }
 
-    broker::World world_{1};
-    Guard guard_{world_.loop()};
-    std::optional<TextService> service_;
-    std::unique_ptr<net::ConnectionHandler> handler_;
+    TextService* const service_ = &host.server().text_service();
+    std::unique_ptr<net::ConnectionHandler> handler_ = service_->make_handler("10.0.0.7:40312");
     std::shared_ptr<Replies> replies_ = std::make_shared<Replies>();
     std::uint64_t requests_ = 0;
 };
@@ -69,7 +61,7 @@ protected:
 TEST_F(TextHandlerTest, RegisterIsIdempotent) {
     EXPECT_EQ(ask("REGISTER logs"), "OK");
     EXPECT_EQ(ask("REGISTER logs"), "OK");
-    EXPECT_TRUE(world_[1].describe("logs"));
+    EXPECT_TRUE(broker.describe("logs"));
 }
 
 TEST_F(TextHandlerTest, WhatIsPutIsGotByteForByte) {
@@ -158,18 +150,18 @@ TEST_F(TextHandlerTest, MetricsAreIndentedJsonWithTheFieldsOfTheOriginalWalrus) 
               "heartbeat replication ");
     EXPECT_EQ(metrics["state"], "Leader");
     EXPECT_EQ(metrics["membership_config"]["membership"].dump(),
-              R"({"configs":[[1]],"nodes":{"1":{"addr":"node1"}}})");
+              R"({"configs":[[1]],"nodes":{"1":{"addr":"broker1:6000"}}})");
 }
 
 TEST_F(TextHandlerTest, WhatNoRuleAllowsIsRefused) {
     EXPECT_EQ(ask("REGISTER t"), "OK");
-    guard_.set_rules(Rules::parse("rules.txt", "allow ANONYMOUS read topic:t").value());
+    guard.set_rules(Rules::parse("rules.txt", "allow ANONYMOUS read topic:t").value());
     EXPECT_EQ(ask("GET t"), "EMPTY");
     EXPECT_EQ(ask("REGISTER t"), "OK") << "it is there";
     for (const char* command : {"PUT t x", "GET u", "REGISTER u", "STATE u", "METRICS"})
         EXPECT_EQ(ask(command), "ERR not allowed: no rule lets ANONYMOUS do this") << command;
-    EXPECT_EQ(guard_.refusals(), 5U);
-    EXPECT_EQ(world_[1].topic_names().size(), 1U);
+    EXPECT_EQ(guard.refusals(), 5U);
+    EXPECT_EQ(broker.topic_names().size(), 1U);
 }
 
 // --- ordering and the shared cursor ---
@@ -191,32 +183,32 @@ TEST_F(TextHandlerTest, ACommandWaitsForTheAnswersToOthersBeforeIt) {
 
 TEST_F(TextHandlerTest, WithoutRoomNoPutBegins) {
     const std::uint64_t limit = broker::ClusterBrokerOptions().max_waiting_bytes;
-    world_[1].room().add(limit);
+    broker.room().add(limit);
     EXPECT_FALSE(handler_->may_take(as_bytes("PUT logs a"), 0));
     EXPECT_TRUE(handler_->may_take(as_bytes("GET logs"), 0));
-    world_[1].room().remove(limit);
+    broker.room().remove(limit);
     EXPECT_TRUE(handler_->may_take(as_bytes("PUT logs a"), 0));
 }
 
 TEST_F(TextHandlerTest, PipelinedGetsReturnEachRecordOnceAndInOrder) {
     ask("REGISTER logs");
-    world_.produce(1, "logs", {"a", "b", "c"});
+    produce("logs", {"a", "b", "c"});
     std::vector<std::uint64_t> gets;
     for (int i = 0; i < 4; ++i) gets.push_back(send("GET logs"));
     const std::vector<std::string> expected = {"OK a", "OK b", "OK c", "EMPTY"};
     for (std::size_t i = 0; i < gets.size(); ++i) EXPECT_EQ(reply_to(gets[i]), expected[i]);
-    EXPECT_EQ(world_[1].offsets().committed("", "logs", 0)->offset, Offset{3});
+    EXPECT_EQ(offsets->committed("", "logs", 0)->offset, Offset{3});
 }
 
 TEST_F(TextHandlerTest, ANewTopicOfAnOldNameHasNothingOfTheOld) {
     ask("REGISTER logs");
-    world_.produce(1, "logs", {"old", "older"});
+    produce("logs", {"old", "older"});
     EXPECT_EQ(ask("GET logs"), "OK old");
-    ASSERT_TRUE(world_.drop(1, "logs"));
+    delete_topic("logs");
     EXPECT_EQ(ask("GET logs"), "ERR unknown topic logs");
     ask("REGISTER logs");
     EXPECT_EQ(ask("GET logs"), "EMPTY");
-    world_.produce(1, "logs", {"new", "newer"});
+    produce("logs", {"new", "newer"});
     EXPECT_EQ(ask("GET logs"), "OK new");
 }
 
@@ -226,7 +218,7 @@ TEST_F(TextHandlerTest, ManyTopicsAreReadInTurn) {
             const std::string topic = "t" + std::to_string(i);
             if (round == 0) {
                 ask("REGISTER " + topic);
-                world_.produce(1, topic, {topic + "-0", topic + "-1", topic + "-2"});
+                produce(topic, {topic + "-0", topic + "-1", topic + "-2"});
             }
             EXPECT_EQ(ask("GET " + topic), "OK " + topic + "-" + std::to_string(round));
         }
@@ -266,54 +258,34 @@ TEST_F(TextHandlerTest, AnUnknownTopicIsNamed) {
     EXPECT_EQ(ask("STATE nope"), "ERR unknown topic nope");
 }
 
-// Fails every PUT and GET with `error`.
-class FailingRecords final : public broker::RecordService {
-public:
-    void put(std::string_view /*topic*/, Bytes /*value*/, broker::StatusCallback done) override {
-        done(error);
-    }
-    void get(std::string_view /*topic*/, broker::RecordCallback done) override { done(error); }
-
-    Error error = {Errc::kTimeout, "no response"};
-};
-
-// For the errors that a real broker cannot be made to return on demand.
-class TextErrorTest : public TextHandlerTest {
-protected:
-    TextErrorTest() { connect(broker_, records_); }
-    ~TextErrorTest() override { handler_.reset(); }
-
-    broker::MemoryBroker broker_;
-    FailingRecords records_;
-};
-
-TEST_F(TextErrorTest, AFailedPutOrGetNamesTheCause) {
+TEST_F(TextHandlerTest, AFailedPutOrGetNamesTheCause) {
     ask("REGISTER t");
-    records_.error = {Errc::kNoSpace, "disk full"};
+    broker.record_error = Error{Errc::kNoSpace, "disk full"};
     EXPECT_EQ(ask("PUT t x"), "ERR append failed for t_t_s_1: no_space: disk full");
     EXPECT_EQ(ask("GET t"), "ERR read failed for t: no_space: disk full");
-    records_.error = {Errc::kNotLeader, "ask 2"};
+    broker.record_error = Error{Errc::kNotLeader, "ask 2"};
     EXPECT_EQ(ask("PUT t x"), "ERR NotLeaderForPartition: t_t_s_1");
-    records_.error = {Errc::kNotFound, "deleted"};
+    broker.record_error = Error{Errc::kNotFound, "deleted"};
     EXPECT_EQ(ask("PUT t x"), "ERR unknown topic t");
 }
 
-TEST_F(TextErrorTest, AFailedPutSaysWhetherItWasForwarded) {
+TEST_F(TextHandlerTest, AFailedPutSaysWhetherItWasForwarded) {
     ask("REGISTER t");
-    broker_.find("t", 0)->leader = -1;
+    broker.record_error = Error{Errc::kTimeout, "no response"};
+    broker.probe("t", 0).leader = -1;
     EXPECT_EQ(ask("PUT t x"), "ERR append failed for t_t_s_1: timeout: no response");
-    broker_.find("t", 0)->leader = 2;
+    broker.probe("t", 0).leader = 2;
     EXPECT_EQ(ask("PUT t x"), "ERR forward append failed: timeout: no response");
-    records_.error = {Errc::kNotLeader, "ask 3"};
+    broker.record_error = Error{Errc::kNotLeader, "ask 3"};
     EXPECT_EQ(ask("PUT t x"), "ERR NotLeaderForPartition: t_t_s_1");
 }
 
-TEST_F(TextErrorTest, AFailedRegisterNamesTheCause) {
-    broker_.create_error = Error{Errc::kTimeout, "no response"};
+TEST_F(TextHandlerTest, AFailedRegisterNamesTheCause) {
+    broker.create_error = Error{Errc::kTimeout, "no response"};
     EXPECT_EQ(ask("REGISTER t"), "ERR raft propose timed out");
-    broker_.described.controller = -1;
+    broker.controller = -1;
     EXPECT_EQ(ask("REGISTER t"), "ERR no raft leader known for metadata proposal after retries");
-    broker_.create_error = Error{Errc::kInvalidArgument, "topic 'a b': not a name"};
+    broker.create_error = Error{Errc::kInvalidArgument, "topic 'a b': not a name"};
     EXPECT_EQ(ask("REGISTER t"), "ERR topic 'a b': not a name");
 }
 

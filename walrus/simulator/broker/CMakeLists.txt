@@ -1,11 +1,3 @@
-# Starts node::Server on simulated machines.
-add_library(walrus_sim_platform STATIC EXCLUDE_FROM_ALL
-  platform/peer_network.cc platform/process_loop.cc platform/sim_connection.cc
-  platform/sim_listener.cc platform/sim_platform.cc platform/uplink.cc sim_context.cc
-  broker_host.cc broker_cluster.cc client_connection.cc checkers/version_checker.cc)
-walrus_target(walrus_sim_platform COLD)
-target_link_libraries(walrus_sim_platform PUBLIC walrus::node walrus::testing fmt::fmt)
-
 add_library(walrus_broker_simulator STATIC EXCLUDE_FROM_ALL
   checked_partition.cc compaction_workload.cc checkers/group_checker.cc group_member.cc
   group_workload.cc partition_reader.cc partition_writer.cc checkers/record_checker.cc

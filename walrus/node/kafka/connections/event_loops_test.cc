@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <array>
-#include <utility>
+#include <set>
 
 #include "walrus/node/kafka/test_kafka.h"
 #include "walrus/testing/seed.h"
@@ -10,58 +10,39 @@
 namespace walrus::node::kafka {
 namespace {
 
-// A stopping service waits for each loop.  This loop then runs its queue, as its thread would.
-class OtherLoop final : public net::Loop {
-public:
-    void post(std::function<void()> work) override {
-        manual.post(std::move(work));
-        if (!std::exchange(runs_at_once, false)) return;
-        manual.run();
-        runs_at_once = true;
-    }
-    net::TimerId after_ms(std::uint64_t delay_ms, std::function<void()> work) override {
-        return manual.after_ms(delay_ms, std::move(work));
-    }
-    void cancel(net::TimerId timer) override { manual.cancel(timer); }
-    std::uint64_t now_ms() const override { return manual.now_ms(); }
-    std::uint64_t wall_ms() const override { return manual.wall_ms(); }
-
-    testing::ManualLoop manual;
-    bool runs_at_once = false;
-};
-
 class EventLoopsTest : public ::testing::Test, protected KafkaFixture {
 protected:
     static constexpr std::int32_t kPartitions = 6;
 
-    EventLoopsTest() {
-        handler = nullptr;
-        service = nullptr;
-        KafkaService::Parts parts{broker, *offsets, loop, random, &guard, memory};
-        for (OtherLoop& other : others_)
+    EventLoopsTest() : KafkaFixture({.has_large_batches = true, .config = &use_three_shards}) {
+        create("t", kPartitions);
+        first_ = loop_of("t", 1);
+        second_ = loop_of("t", 2);
+        third_ = loop_of("t", 0);
+        EXPECT_EQ((std::set{first_, second_, third_}), (std::set{1U, 2U, 3U}));
+        handler = service->make_handler("10.0.0.7:40312", nullptr, first_);
+    }
+
+    static void use_three_shards(Config& config) {
+        config.loops = 4;
+        config.shards = 3;
+    }
+    // Connects to a second service of the same broker.  It can stop while messages are queued,
+    // whereas a stopping Server delivers some of them when it closes the broker.
+    std::unique_ptr<KafkaService> connect_to_second_service() {
+        KafkaService::Parts parts{broker, *offsets, loop, simulation.random(), &guard, memory};
+        for (net::Loop& other : host.platform().further_loops())
             parts.other_loops.push_back(
                 {&other, std::make_shared<net::MemoryBudget>(other, *memory)});
-        service = std::make_unique<KafkaService>(parts, KafkaOptions());
-        handler = service->make_handler("10.0.0.7:40312", nullptr, 1);
-        create("t", kPartitions);
+        auto started = std::make_unique<KafkaService>(parts, KafkaOptions());
+        handler = started->make_handler("10.0.0.7:40312", nullptr, first_);
+        return started;
     }
-    ~EventLoopsTest() override { stop_service(); }
-
-    void stop_service() {
-        handler = nullptr;
-        for (OtherLoop& other : others_) other.runs_at_once = true;
-        service = nullptr;
-    }
-    void run_all() {
-        while (loop.run() + first_.run() + second_.run() > 0) continue;
-    }
-    void run_one_at_random() { std::array{&loop, &first_, &second_}.at(choices_.below(3))->run(); }
+    void run_one_at_random() { run_loops({static_cast<std::uint32_t>(choices_.below(4))}); }
     wire::ProducePartitionResponse produced(std::uint64_t request) {
         return reply<wire::ProduceResponse>(7, request).topics.at(0).partitions.at(0);
     }
-    void append(std::int32_t partition) {
-        broker.find("t", partition)->append(as_bytes(batch_), {}, {});
-    }
+    void append(std::int32_t partition) { append_to("t", partition, batch_); }
     wire::FetchRequest fetch_all() const {
         wire::FetchRequest request{.max_wait_ms = 500, .min_bytes = 1};
         request.topics = {{.name = "t"}};
@@ -87,9 +68,9 @@ protected:
         return count;
     }
 
-    std::array<OtherLoop, 2> others_;
-    testing::ManualLoop& first_ = others_[0].manual;
-    testing::ManualLoop& second_ = others_[1].manual;
+    std::uint32_t first_ = 0;   // The loop of the connection, and of partition 1.
+    std::uint32_t second_ = 0;  // The loop of partition 2.
+    std::uint32_t third_ = 0;   // The loop of partition 0.
     SeededRandom choices_{testing::test_seed()};
     const std::string batch_ = batch_of({"x"});
     std::array<std::int64_t, kPartitions> positions_ = {};
@@ -97,20 +78,20 @@ protected:
 
 TEST_F(EventLoopsTest, ProduceAndFetchDoNotNeedTheMainLoop) {
     const std::uint64_t append = ask(7, produce_request("t", 2, batch_));
-    while (first_.run() + second_.run() > 0) continue;
+    run_loops({first_, second_});
     EXPECT_EQ(produced(append).base_offset, 0);
     wire::FetchRequest request = fetch_request("t", 0);
     request.topics[0].partitions[0].index = 2;
     const std::uint64_t fetch = ask(11, request);
-    while (first_.run() + second_.run() > 0) continue;
+    run_loops({first_, second_});
     EXPECT_EQ(consume(fetch), 1U);
 }
 
 TEST_F(EventLoopsTest, OtherRequestsRunOnTheMainLoop) {
     const std::uint64_t request = ask(8, wire::MetadataRequest{});
-    first_.run();
+    run_loops({first_});
     EXPECT_FALSE(answered(request));
-    run_all();
+    run();
     EXPECT_EQ(reply<wire::MetadataResponse>(8, request).topics.size(), 1U);
 }
 
@@ -123,47 +104,46 @@ TEST_F(EventLoopsTest, BatchesKeepTheirOrderHoweverTheLoopsInterleave) {
         expected.push_back(ends.at(partition)++);
         if (choices_.chance(1, 3)) run_one_at_random();
     }
-    run_all();
+    run();
     for (std::size_t i = 0; i < expected.size(); ++i)
         ASSERT_EQ(produced(i).base_offset, expected[i]);
 }
 
 TEST_F(EventLoopsTest, ABatchOnItsWayDoesNotOvertakeARejectedBatch) {
-    MemoryPartition& partition = *broker.find("t", 2);
-    partition.next_outcome = broker::AppendOutcome::kFailed;
-    partition.next_status = Error{Errc::kNoSpace, "full"};
+    PartitionProbe& partition = broker.probe("t", 2);
+    partition.append_error = Error{Errc::kNoSpace, "full"};
     const std::uint64_t rejected = ask(7, produce_request("t", 2, batch_));
-    first_.run();
-    second_.run();  // The connection's loop has not heard of the rejection yet.
-    partition.next_outcome = broker::AppendOutcome::kAppended;
+    run_loops({first_});
+    run_loops({second_});  // The connection's loop has not heard of the rejection yet.
+    partition.append_error = {};
     const std::uint64_t too_early = ask(7, produce_request("t", 2, batch_));
-    run_all();
+    run();
     EXPECT_EQ(produced(rejected).error, ErrorCode::kKafkaStorageError);
     EXPECT_EQ(produced(too_early).error, ErrorCode::kKafkaStorageError);
-    EXPECT_EQ(partition.info().high_watermark, Offset{0});
+    EXPECT_EQ(broker.find("t", 2)->info().high_watermark, Offset{0});
 }
 
 TEST_F(EventLoopsTest, ABatchThatWasDelayedInTheBrokerIsNotTakenForARetry) {
-    MemoryPartition& partition = *broker.find("t", 2);
-    partition.next_outcome = broker::AppendOutcome::kFailed;
-    partition.next_status = Error{Errc::kNoSpace, "full"};
+    PartitionProbe& partition = broker.probe("t", 2);
+    partition.append_error = Error{Errc::kNoSpace, "full"};
     ask(7, produce_request("t", 2, batch_));
-    first_.run();
-    second_.run();
-    partition.next_outcome = broker::AppendOutcome::kAppended;
+    run_loops({first_});
+    run_loops({second_});
+    partition.append_error = {};
     const std::uint64_t too_early = ask(7, produce_request("t", 2, batch_));
-    second_.advance_ms(200);
-    run_all();
+    event_loop(first_).set_paused(true);
+    advance_ms(200);
+    event_loop(first_).set_paused(false);
+    run();
     EXPECT_EQ(produced(too_early).error, ErrorCode::kKafkaStorageError);
 }
 
 TEST_F(EventLoopsTest, WithLittleMemoryAResponseDoesNotGrowWithTheNumberOfLoops) {
-    memory->set_limit(net::MemoryKind::kCatchUpFetches, 4 << 20);
     const std::string large = batch_of({std::string(900'000, 'x')});
-    for (std::int32_t i = 0; i < kPartitions; ++i)
-        broker.find("t", i)->append(as_bytes(large), {}, {});
+    for (std::int32_t i = 0; i < kPartitions; ++i) append_to("t", i, large);
+    memory->set_limit(net::MemoryKind::kCatchUpFetches, 4 << 20);
     const std::uint64_t fetch = ask(11, fetch_all());
-    run_all();
+    run();
     std::size_t bytes = 0;
     for (const auto& topic : reply<wire::FetchResponse>(11, fetch).topics)
         for (const auto& part : topic.partitions) bytes += part.records->size();
@@ -175,12 +155,12 @@ TEST_F(EventLoopsTest, OnlyTheFirstBatchOfAResponseMayExceedItsLimit) {
     wire::FetchRequest request = fetch_all();
     request.min_bytes = request.max_bytes = static_cast<std::int32_t>(batch_.size() * 5 / 2);
     const std::uint64_t fetch = ask(11, request);
-    run_all();
+    run();
     EXPECT_EQ(consume(fetch), 2U);
     request = fetch_all();
     request.max_bytes = 1;
     const std::uint64_t tiny = ask(11, request);
-    run_all();
+    run();
     EXPECT_EQ(consume(tiny), 1U);
 }
 
@@ -188,12 +168,13 @@ TEST_F(EventLoopsTest, AStalledLoopTimesOutOnlyItsOwnPartitions) {
     wire::ProduceRequest request = produce_request("t", 2, batch_);
     request.topics[0].partitions.push_back({0, as_bytes(batch_)});
     const std::uint64_t number = ask(7, request);
-    while (loop.run() + first_.run() > 0) continue;
-    first_.advance_ms(6000);
+    event_loop(second_).set_paused(true);
+    advance_ms(6000);
+    event_loop(second_).set_paused(false);
     const auto parts = reply<wire::ProduceResponse>(7, number).topics.at(0).partitions;
     EXPECT_EQ(parts.at(0).error, ErrorCode::kRequestTimedOut);
     EXPECT_EQ(parts.at(1).error, ErrorCode::kNone);
-    run_all();
+    run();
 }
 
 TEST_F(EventLoopsTest, AConsumerGetsEveryRecordOnceHoweverTheLoopsInterleave) {
@@ -222,43 +203,58 @@ TEST_F(EventLoopsTest, AFetchThatDoesNotWaitSeesEveryAcknowledgedRecord) {
     wire::FetchRequest request = fetch_all();
     request.max_wait_ms = 0;
     ask(11, request);
-    run_all();
+    run();
     append(2);  // Its loop has not reported the change yet.
     const std::uint64_t number = ask(11, request);
-    run_all();
+    run();
     EXPECT_EQ(consume(number), 1U);
 }
 
 TEST_F(EventLoopsTest, AClosedConnectionLeavesNoWatchOnAnyLoop) {
     for (int steps = 0; steps < 30; ++steps) {
-        handler = service->make_handler("10.0.0.7:40312", nullptr, 1);
+        handler = service->make_handler("10.0.0.7:40312", nullptr, first_);
         ask(11, fetch_all());
         for (int i = 0; i < steps; ++i) run_one_at_random();
         handler = nullptr;
-        run_all();
-        for (std::int32_t i = 0; i < kPartitions; ++i)
-            ASSERT_EQ(broker.find("t", i)->watches(), 0U);
+        run();
+        for (std::int32_t i = 0; i < kPartitions; ++i) ASSERT_EQ(broker.probe("t", i).watches, 0U);
         ASSERT_EQ(memory->used_bytes(), 0U);
     }
 }
 
-TEST_F(EventLoopsTest, TheServiceCanStopWhileMessagesAreOnTheirWay) {
+TEST_F(EventLoopsTest, TheServerCanStopWhileMessagesAreOnTheirWay) {
     const std::uint64_t request = ask(7, produce_request("t", 2, batch_));
-    first_.run();
-    stop_service();
-    run_all();
+    run_loops({first_});
+    ASSERT_FALSE(answered(request));
+    handler = nullptr;
+    stop();
+    EXPECT_TRUE(answered(request));
+}
+
+TEST_F(EventLoopsTest, TheServiceCanStopWhileMessagesAreOnTheirWay) {
+    auto stopping = connect_to_second_service();
+    // A service may stop only after its broker has closed, and a closed broker responds
+    // immediately.
+    broker.probe("t", 2).append_error = Error{Errc::kClosed, "closed"};
+    const std::uint64_t request = ask(7, produce_request("t", 2, batch_));
+    run_loops({first_});
+    handler = nullptr;
+    stopping = nullptr;
+    run();
     EXPECT_TRUE(closed(request));
 }
 
 TEST_F(EventLoopsTest, TheServiceCanStopWhileAChangeOfAWatchedPartitionIsOnItsWay) {
+    auto stopping = connect_to_second_service();
     const std::uint64_t request = ask(11, fetch_all());
-    run_all();
+    run();
     append(0);
-    while (loop.run() + second_.run() > 0) continue;
-    ASSERT_FALSE(answered(request));
-    stop_service();
-    run_all();
-    for (std::int32_t i = 0; i < kPartitions; ++i) EXPECT_EQ(broker.find("t", i)->watches(), 0U);
+    run_loops({0, second_, third_});
+    EXPECT_FALSE(answered(request));
+    handler = nullptr;
+    stopping = nullptr;
+    run();
+    for (std::int32_t i = 0; i < kPartitions; ++i) EXPECT_EQ(broker.probe("t", i).watches, 0U);
 }
 
 }  // namespace

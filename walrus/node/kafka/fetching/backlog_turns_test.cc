@@ -48,13 +48,13 @@ TEST(BacklogTurnsTest, NoTimestampStarvesAPartition) {
 
 TEST(BacklogTurnsTest, AConsumerThatAlwaysNamesTheSamePartitionFirstAdvancesInAllOfThem) {
     constexpr std::int32_t kPartitions = 20;
-    KafkaFixture kafka;
+    KafkaFixture kafka({.has_large_batches = true});
     kafka.create("t", kPartitions);
     wire::FetchRequest request{.max_wait_ms = 0, .min_bytes = 1, .max_bytes = 3 << 20};
     request.topics = {{.name = "t"}};
     const std::string batch = batch_of({std::string(50'000, 'x')});
     for (std::int32_t index = 0; index < kPartitions; ++index) {
-        for (int i = 0; i < 60; ++i) kafka.broker.find("t", index)->append(as_bytes(batch), {}, {});
+        for (int i = 0; i < 60; ++i) kafka.append_to("t", index, batch);
         request.topics[0].partitions.push_back({.index = index, .max_bytes = 1 << 20});
     }
     auto& asked = request.topics[0].partitions;

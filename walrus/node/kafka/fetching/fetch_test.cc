@@ -24,6 +24,11 @@ protected:
     FetchResponse fetch(const FetchRequest& request, std::int16_t version = 11) {
         return call<FetchResponse>(version, request);
     }
+    FetchResponse fetch_without_waiting(const FetchRequest& request) {
+        const std::uint64_t number = ask(11, request);
+        run();
+        return reply<FetchResponse>(11, number);
+    }
     static const FetchPartitionResponse& part(const FetchResponse& response, std::size_t i = 0) {
         return response.topics.at(0).partitions.at(i);
     }
@@ -94,6 +99,7 @@ TEST_F(FetchTest, AtTheEndARequestWaitsForTheNextRecord) {
     FetchRequest request = fetch_request("t", 0);
     request.max_wait_ms = 500;
     const std::uint64_t number = ask(11, request);
+    run();
     EXPECT_FALSE(answered(number));
     EXPECT_EQ(service->counters().waiting_fetches, 1u);
     produce("t", {"late"});
@@ -114,20 +120,20 @@ TEST_F(FetchTest, AnyOfThePartitionsEndsTheWait) {
     EXPECT_TRUE(values(part(response, 0)).empty());
     EXPECT_EQ(values(part(response, 1)), Values{"x"});
     handler.reset();
-    for (std::int32_t i = 0; i < 3; ++i) EXPECT_EQ(broker.find("t", i)->watches(), 0u);
+    for (std::int32_t i = 0; i < 3; ++i) EXPECT_EQ(broker.probe("t", i).watches, 0u);
 }
 
 TEST_F(FetchTest, WhenTheTimeIsOverTheAnswerIsEmpty) {
     FetchRequest request = fetch_request("t", 0);
     request.max_wait_ms = 500;
     const std::uint64_t number = ask(11, request);
-    loop.advance_ms(499);
+    advance_ms(499);
     EXPECT_FALSE(answered(number));
-    loop.advance_ms(1);
+    advance_ms(1);
     const auto response = reply<FetchResponse>(11, number);
     EXPECT_EQ(part(response).error, ErrorCode::kNone);
     EXPECT_TRUE(values(part(response)).empty());
-    EXPECT_EQ(loop.timers(), 0u);
+    EXPECT_EQ(loop.timers(), idle_timers);
 }
 
 TEST_F(FetchTest, AFetchWithoutASessionDoesNotReadItsIdlePartitionsAgain) {
@@ -141,8 +147,8 @@ TEST_F(FetchTest, AFetchWithoutASessionDoesNotReadItsIdlePartitionsAgain) {
         EXPECT_EQ(values(part(response, 0)), Values{"x"});
         EXPECT_EQ(part(response, 1).high_watermark, 0);
     }
-    EXPECT_EQ(broker.find("t", 0)->fetched, (std::vector<std::uint64_t>{0, 0, 1, 2, 3, 4}));
-    EXPECT_EQ(broker.find("t", 1)->fetched.size(), 1U);
+    EXPECT_EQ(broker.probe("t", 0).fetched, (std::vector<std::uint64_t>{0, 0, 1, 2, 3, 4}));
+    EXPECT_EQ(broker.probe("t", 1).fetched.size(), 1U);
     request.topics[0].partitions[0].fetch_offset = 3;
     EXPECT_EQ(values(part(fetch(request))).size(), 2U) << "a consumer can always seek back";
 }
@@ -163,6 +169,7 @@ TEST_F(FetchTest, MinBytesAreWaitedForAndWhatIsThereComesWhenTheTimeIsOver) {
     request.max_wait_ms = 500;
     request.min_bytes = 180;
     const std::uint64_t first = ask(11, request);
+    run();
     EXPECT_FALSE(answered(first));
     produce("t", {"b"});
     EXPECT_FALSE(answered(first));
@@ -170,7 +177,7 @@ TEST_F(FetchTest, MinBytesAreWaitedForAndWhatIsThereComesWhenTheTimeIsOver) {
     EXPECT_EQ(values(part(reply<FetchResponse>(11, first))), (Values{"a", "b", "c"}));
     request.min_bytes = 1 << 20;
     const std::uint64_t second = ask(11, request);
-    loop.advance_ms(500);
+    advance_ms(500);
     EXPECT_EQ(values(part(reply<FetchResponse>(11, second))), (Values{"a", "b", "c"}));
 }
 
@@ -183,10 +190,10 @@ TEST_F(FetchTest, NobodyWaitsForMoreThanAnAnswerMayHold) {
     request.max_wait_ms = 500;
     request.min_bytes = 1 << 20;
     request.topics[0].partitions[0].max_bytes = 180;
-    EXPECT_EQ(values(part(reply<FetchResponse>(11, ask(11, request)))), (Values{"a", "b"}));
+    EXPECT_EQ(values(part(fetch_without_waiting(request))), (Values{"a", "b"}));
     request.topics[0].partitions[0].max_bytes = 1000;
     request.max_bytes = 180;
-    EXPECT_EQ(values(part(reply<FetchResponse>(11, ask(11, request)))), (Values{"a", "b"}));
+    EXPECT_EQ(values(part(fetch_without_waiting(request))), (Values{"a", "b"}));
 }
 
 TEST_F(FetchTest, WhatWasFoundEarlierIsNotReadAgain) {
@@ -196,8 +203,8 @@ TEST_F(FetchTest, WhatWasFoundEarlierIsNotReadAgain) {
     request.min_bytes = 1000;
     const std::uint64_t number = ask(11, request);
     for (const char* value : {"b", "c"}) produce("t", {value});
-    EXPECT_EQ(broker.find("t", 0)->fetched, (std::vector<std::uint64_t>{0, 1, 2}));
-    loop.advance_ms(500);
+    EXPECT_EQ(broker.probe("t", 0).fetched, (std::vector<std::uint64_t>{0, 1, 2}));
+    advance_ms(500);
     EXPECT_EQ(values(part(reply<FetchResponse>(11, number))), (Values{"a", "b", "c"}));
 }
 
@@ -215,7 +222,7 @@ TEST_F(FetchTest, ADeletedTopicEndsTheWait) {
     FetchRequest request = fetch_request("t", 0);
     request.max_wait_ms = 500;
     const std::uint64_t number = ask(11, request);
-    broker.delete_topic("t", [](const Status& status) { EXPECT_TRUE(status); });
+    delete_topic("t");
     EXPECT_EQ(part(reply<FetchResponse>(11, number)).error, ErrorCode::kUnknownTopicOrPartition);
 }
 
@@ -225,31 +232,33 @@ TEST_F(FetchTest, AClientThatEndsItsSideIsAnsweredNow) {
     const std::uint64_t number = ask(11, request);
     handler->on_input_end();
     EXPECT_TRUE(answered(number));
-    EXPECT_EQ(loop.timers(), 0u);
+    EXPECT_EQ(loop.timers(), idle_timers);
 }
 
 TEST_F(FetchTest, AConnectionThatIsGoneLeavesNothingBehind) {
     FetchRequest request = fetch_request("t", 0);
     request.max_wait_ms = 500;
-    broker.find("t", 1)->hold_fetches = true;
+    broker.probe("t", 1).hold_fetches = true;
     request.topics[0].partitions.push_back({.index = 1, .max_bytes = 1000});
     ask(11, request);
     handler.reset();
-    broker.find("t", 1)->release();
+    run();
+    broker.probe("t", 1).release();
     EXPECT_EQ(service->counters().waiting_fetches, 0u);
-    EXPECT_EQ(broker.find("t", 0)->watches() + broker.find("t", 1)->watches(), 0u);
-    loop.advance_ms(1000);
-    EXPECT_EQ(loop.timers(), 0u);
+    EXPECT_EQ(broker.probe("t", 0).watches + broker.probe("t", 1).watches, 0u);
+    advance_ms(1000);
+    EXPECT_EQ(loop.timers(), idle_timers);
 }
 
 TEST_F(FetchTest, AReadThatComesLaterIsAnsweredThen) {
     produce("t", {"a"});
-    broker.find("t", 0)->hold_fetches = true;
+    broker.probe("t", 0).hold_fetches = true;
     FetchRequest request = fetch_request("t", 0);
     request.topics[0].partitions.push_back({.index = 1, .max_bytes = 1000});
     const std::uint64_t number = ask(11, request);
+    run();
     EXPECT_FALSE(answered(number));
-    broker.find("t", 0)->release();
+    broker.probe("t", 0).release();
     EXPECT_EQ(values(part(reply<FetchResponse>(11, number))), Values{"a"});
 }
 
@@ -271,10 +280,12 @@ TEST_F(FetchTest, OffsetsOutsideOfTheLogAreNamed) {
 }
 
 TEST_F(FetchTest, LeaderEpochsAreCompared) {
+    const std::int32_t current = raise_leader_epoch("t");
     FetchRequest request = fetch_request("t", 0);
     for (const auto& [epoch, error] :
-         {std::pair{2, ErrorCode::kNone}, std::pair{3, ErrorCode::kNone},
-          std::pair{4, ErrorCode::kUnknownLeaderEpoch}, std::pair{-1, ErrorCode::kNone}}) {
+         {std::pair{current - 1, ErrorCode::kNone}, std::pair{current, ErrorCode::kNone},
+          std::pair{current + 1, ErrorCode::kUnknownLeaderEpoch},
+          std::pair{-1, ErrorCode::kNone}}) {
         request.topics[0].partitions[0].current_leader_epoch = epoch;
         EXPECT_EQ(part(fetch(request)).error, error) << epoch;
     }
@@ -282,7 +293,7 @@ TEST_F(FetchTest, LeaderEpochsAreCompared) {
 
 TEST_F(FetchTest, TheLeaderEpochIsCheckedBeforeANegativeOffset) {
     FetchRequest request = fetch_request("t", -5);
-    request.topics[0].partitions[0].current_leader_epoch = 4;
+    request.topics[0].partitions[0].current_leader_epoch = leader_epoch("t") + 1;
     EXPECT_EQ(part(fetch(request)).error, ErrorCode::kUnknownLeaderEpoch);
 }
 
@@ -304,13 +315,13 @@ protected:
 
     FetchManyTest() {
         for (const char* topic : kTopics) create(topic, kEach);
+        for (std::int32_t i = 0; i < kAll; ++i)
+            probes_.at(i) = &broker.probe(kTopics[i / kEach], i % kEach);
     }
-    MemoryPartition& partition(std::int32_t i) {
-        return *broker.find(kTopics[i / kEach], i % kEach);
-    }
+    PartitionProbe& partition(std::int32_t i) { return *probes_.at(i); }
     void fill(std::size_t record_bytes) {
         const std::string batch = batch_of({std::string(record_bytes, 'x')});
-        for (std::int32_t i = 0; i < kAll; ++i) partition(i).append(as_bytes(batch), {}, {});
+        for (std::int32_t i = 0; i < kAll; ++i) append_to(kTopics[i / kEach], i % kEach, batch);
     }
     static FetchRequest request_all(std::int32_t max_wait_ms, std::int32_t min_bytes) {
         FetchRequest request{.max_wait_ms = max_wait_ms, .min_bytes = min_bytes};
@@ -328,6 +339,7 @@ protected:
     }
 
     static constexpr std::array kTopics = {"a", "b", "c"};
+    std::array<PartitionProbe*, kAll> probes_ = {};
 };
 
 TEST_F(FetchManyTest, OthersHaveTheirTurnWhileTheyAreRead) {
@@ -341,7 +353,7 @@ TEST_F(FetchManyTest, OthersHaveTheirTurnWhileTheyAreRead) {
         if (!answered(number)) loop.post(other);
     };
     loop.post(other);
-    loop.run();
+    run();
     EXPECT_LE(most, 40u) << "partitions that were read in one turn";
     const auto response = reply<FetchResponse>(11, number);
     ASSERT_EQ(response.topics.size(), 3u);
@@ -357,17 +369,17 @@ TEST_F(FetchManyTest, OthersHaveTheirTurnWhileTheyAreRead) {
 
 TEST_F(FetchManyTest, AWakeUpLooksAtNoneButWhatHasWoken) {
     const std::uint64_t number = ask(11, request_all(500, 1000));
-    loop.run();
+    run();
     EXPECT_EQ(reads(), static_cast<std::size_t>(kAll));
     const std::string batch = batch_of({"x"});
-    for (int i = 0; i < 5; ++i) partition(1234).append(as_bytes(batch), {}, {});
-    loop.run();
+    for (int i = 0; i < 5; ++i) append_to("b", 234, batch);
+    run();
     EXPECT_EQ(reads(), static_cast<std::size_t>(kAll) + 5);
-    loop.advance_ms(500);
+    advance_ms(500);
     const auto response = reply<FetchResponse>(11, number);
     EXPECT_EQ(values(response.topics[1].partitions[234]).size(), 5u);
     handler.reset();
-    for (std::int32_t i = 0; i < kAll; ++i) ASSERT_EQ(partition(i).watches(), 0u);
+    for (std::int32_t i = 0; i < kAll; ++i) ASSERT_EQ(partition(i).watches, 0u);
 }
 
 // What a log reads for a small batch is far larger than that.
@@ -377,12 +389,12 @@ TEST_F(FetchManyTest, NoMoreThanAFewOfTheBuffersThatWereReadIntoAreKept) {
     std::size_t most = 0;
     const std::function<void()> other = [&] {
         std::size_t kept = 0;
-        for (std::int32_t i = 0; i < kAll; ++i) kept += partition(i).is_read() ? 1 : 0;
+        for (std::int32_t i = 0; i < kAll; ++i) kept += partition(i).last_read.expired() ? 0 : 1;
         most = std::max(most, kept);
         if (service->counters().waiting_fetches == 0 && !answered(number)) loop.post(other);
     };
     loop.post(other);
-    loop.run();
+    run();
     EXPECT_GT(most, 0u);
     EXPECT_LE(most, 21u);
 }
@@ -392,7 +404,7 @@ TEST_F(FetchManyTest, AConnectionThatGoesBetweenTwoTurnsLeavesNothingBehind) {
     ask(11, request_all(0, 1));
     const std::size_t begun = reads();
     handler.reset();
-    loop.run();
+    run();
     EXPECT_EQ(reads(), begun);
 }
 
@@ -400,14 +412,15 @@ TEST_F(FetchManyTest, AConnectionThatGoesBetweenTwoTurnsLeavesNothingBehind) {
 
 TEST_F(FetchTest, NothingIsReadForAClientThatIsGoneAndWhatLastsIsDone) {
     produce("t", {"a"});
-    const std::size_t read = broker.find("t", 0)->fetched.size();
+    const std::size_t read = broker.probe("t", 0).fetched.size();
     handler->on_client_gone();
     const std::uint64_t fetch = ask(11, fetch_request("t", 0));
     const std::string batch = batch_of({"b"});
     ask(7, produce_request("t", 0, batch));
+    run();
     EXPECT_TRUE(answered(fetch));
     EXPECT_FALSE(closed(fetch)) << "what comes behind it is still taken";
-    EXPECT_EQ(broker.find("t", 0)->fetched.size(), read);
+    EXPECT_EQ(broker.probe("t", 0).fetched.size(), read);
     EXPECT_EQ(broker.find("t", 0)->info().high_watermark, Offset{2});
 }
 
@@ -526,7 +539,7 @@ TEST(FetchSessions, ExactlyTheSubscribedPartitionsWithNewRecordsAreServed) {
             for (; random.chance(1, 5); ++topic.end) kafka.produce(name, {"x"});
             if (topic.position && *topic.position < topic.end) expected.push_back(name);
         }
-        kafka.loop.advance_ms(random.below(400));
+        kafka.advance_ms(random.below(400));
         std::vector<std::string> served;
         for (const auto& topic : kafka.call<FetchResponse>(12, request).topics)
             if (!topic.partitions.at(0).records->empty()) served.push_back(topic.name);

@@ -16,7 +16,7 @@ protected:
     static constexpr std::size_t kBatchBytes = 600'000;
     static constexpr std::int32_t kPartitions = 4;
 
-    KafkaMemoryTest() {
+    KafkaMemoryTest() : KafkaFixture({.has_large_batches = true}) {
         create("tail");
         create("backlog", kPartitions);
         const std::string batch = batch_of({std::string(kBatchBytes, 'x')});
@@ -33,7 +33,7 @@ protected:
     }
     // Returns how many partitions have records in the response to request `number`.
     std::ptrdiff_t partitions_with_records(std::uint64_t number) {
-        loop.run();
+        run();
         if (!answered(number)) return -1;
         const auto response = reply<wire::FetchResponse>(11, number);
         return std::ranges::count_if(response.topics.at(0).partitions, [](const auto& partition) {
@@ -41,10 +41,7 @@ protected:
             return partition.records && !partition.records->empty();
         });
     }
-    net::MemoryLease exhaust(MemoryKind kind) {
-        memory->set_limit(kind, 8 << 20);
-        return {memory, kind, 8 << 20};
-    }
+    net::MemoryLease exhaust(MemoryKind kind) { return {memory, kind, memory->limit_bytes(kind)}; }
 };
 
 TEST_F(KafkaMemoryTest, ResponsesShrinkWhenOtherConsumersHoldHalfOfTheMemory) {
@@ -60,7 +57,7 @@ TEST_F(KafkaMemoryTest, ResponsesShrinkWhenOtherConsumersHoldHalfOfTheMemory) {
 TEST_F(KafkaMemoryTest, AConsumerThatCatchesUpWaitsForMemory) {
     net::MemoryLease others = exhaust(MemoryKind::kCatchUpFetches);
     const std::uint64_t number = ask(11, backlog_request());
-    loop.advance_ms(1000);
+    advance_ms(1000);
     EXPECT_FALSE(answered(number));
     EXPECT_EQ(memory->used_bytes(MemoryKind::kTailFetches), 0U);
     others.resize(0);
@@ -72,18 +69,20 @@ TEST_F(KafkaMemoryTest, AConsumerThatCatchesUpWaitsForMemory) {
 TEST_F(KafkaMemoryTest, AFetchThatGetsNoMemoryEndsWithAnEmptyResponse) {
     const net::MemoryLease others = exhaust(MemoryKind::kCatchUpFetches);
     const std::uint64_t number = ask(11, backlog_request());
-    loop.advance_ms(5000);
+    advance_ms(5000);
     EXPECT_EQ(partitions_with_records(number), 0);
     EXPECT_FALSE(memory->has_waiters(MemoryKind::kCatchUpFetches));
 }
 
 TEST_F(KafkaMemoryTest, AClientThatDisconnectsLeavesTheQueue) {
     const net::MemoryLease others = exhaust(MemoryKind::kCatchUpFetches);
+    advance_ms(2000);  // The timer of the Produce requests ends.
     ask(11, backlog_request());
+    run();
     ASSERT_TRUE(memory->has_waiters(MemoryKind::kCatchUpFetches));
     handler.reset();
     EXPECT_FALSE(memory->has_waiters(MemoryKind::kCatchUpFetches));
-    EXPECT_EQ(loop.timers(), 0U);
+    EXPECT_EQ(loop.timers(), idle_timers);
 }
 
 TEST_F(KafkaMemoryTest, ANewConsumerNearTheEndIsServedWhileOthersHoldTheMemory) {
@@ -114,8 +113,7 @@ TEST_F(KafkaMemoryTest, AFetchSessionIsCountedAndIsNotCreatedWithoutMemory) {
 }
 
 TEST_F(KafkaMemoryTest, BatchesStayCountedAfterTheirRequestHasTimedOut) {
-    auto& partition = static_cast<MemoryPartition&>(*broker.find("tail", 0));
-    partition.hold_appends = true;
+    host.disk_delay().set(broker_sim::DiskDelay::kHangsMs);
     const std::string batch = batch_of({"a"});
     const std::string frame =
         wire::encode_request({7, 1, "test-client"}, produce_request("tail", 0, batch));
@@ -123,10 +121,11 @@ TEST_F(KafkaMemoryTest, BatchesStayCountedAfterTheirRequestHasTimedOut) {
     const net::MemoryNeed need = handler->memory_for(bytes);
     const auto sink = std::make_shared<Replies>();
     handler->on_frame(bytes, net::ReplySlot(sink, 0, {memory, need.kind, need.bytes}));
-    loop.advance_ms(6000);
+    advance_ms(6000);
     ASSERT_EQ(sink->sent.size(), 1U);
     EXPECT_GT(memory->used_bytes(MemoryKind::kAppends), bytes.size());
-    partition.release();
+    host.disk_delay().set(0);
+    advance_ms(100);
     EXPECT_EQ(memory->used_bytes(), 0U);
 }
 

@@ -37,9 +37,10 @@ protected:
         const auto response = call<ProduceResponse>(7, produce_request("t", partition, batch));
         return response.topics.at(0).partitions.at(0).error;
     }
-    void fail_next(Errc code) {
-        broker.find("t", 0)->next_outcome = broker::AppendOutcome::kFailed;
-        broker.find("t", 0)->next_status = Error{code, "for the moment"};
+    void fail_next(Errc code) { broker.probe("t", 0).append_error = Error{code, "for the moment"}; }
+    // Appends the sequences from `first` up to `end` without the connection's knowledge.
+    void append_sequences(std::int32_t first, std::int32_t end, std::int64_t producer = 7) {
+        for (; first < end; ++first) append_to("t", 0, numbered(first, producer));
     }
     static std::string numbered(std::int32_t sequence, std::int64_t producer = 7) {
         records::RecordBatchBuilder builder(
@@ -67,32 +68,32 @@ TEST_F(OrderingTest, AProduceWaitsForNoOtherProduce) {
 }
 
 TEST_F(OrderingTest, AProduceWithoutAnswerIsOverWhenItsRecordsCanBeFound) {
-    broker.find("t", 0)->hold_appends = true;
+    broker.probe("t", 0).hold_appends = true;
     ProduceRequest request = produce_request("t", 0, batch_);
     request.acks = 0;
     const std::uint64_t number = ask(7, request);
-    loop.advance_ms(60'000);
+    advance_ms(60'000);
     EXPECT_FALSE(answered(number));
-    broker.find("t", 0)->release();
+    broker.probe("t", 0).release();
     EXPECT_TRUE(answered(number));
     EXPECT_TRUE(replies->sent[number]->bytes.empty());
 }
 
 TEST_F(OrderingTest, WithoutRoomNoProduceBeginsUntilThereIsSome) {
-    broker.waiting_room.add(1000);
+    broker.room().add(broker::ClusterBrokerOptions().max_waiting_bytes);
     EXPECT_FALSE(may_produce(0));
     EXPECT_TRUE(may_ask(0));
     EXPECT_EQ(source_.asked, 0);
-    broker.waiting_room.remove(1);
+    broker.room().remove(1);
     EXPECT_EQ(source_.asked, 1);
     EXPECT_TRUE(may_produce(0));
 }
 
 TEST_F(OrderingTest, AConnectionThatEndsWaitsForNoRoom) {
-    broker.waiting_room.add(1000);
+    broker.room().add(broker::ClusterBrokerOptions().max_waiting_bytes);
     EXPECT_FALSE(may_produce(0));
     handler.reset();
-    broker.waiting_room.remove(1000);
+    broker.room().remove(broker::ClusterBrokerOptions().max_waiting_bytes);
     EXPECT_EQ(source_.asked, 0);
 }
 
@@ -101,10 +102,10 @@ TEST_F(OrderingTest, AConnectionThatEndsWaitsForNoRoom) {
 TEST_F(OrderingTest, WhatWasSentBehindARefusedBatchIsRefusedWithIt) {
     fail_next(Errc::kNoSpace);
     EXPECT_EQ(append(batch_), ErrorCode::kKafkaStorageError);
-    broker.find("t", 0)->next_outcome = broker::AppendOutcome::kAppended;
+    broker.probe("t", 0).append_error = {};
     EXPECT_EQ(append(batch_), ErrorCode::kKafkaStorageError) << "its sender did not know";
     EXPECT_EQ(append(batch_, 1), ErrorCode::kNone) << "another partition";
-    loop.advance_ms(100);
+    advance_ms(100);
     EXPECT_EQ(append(batch_), ErrorCode::kNone);
     EXPECT_EQ(append(batch_), ErrorCode::kNone);
 }
@@ -112,19 +113,20 @@ TEST_F(OrderingTest, WhatWasSentBehindARefusedBatchIsRefusedWithIt) {
 TEST_F(OrderingTest, AClientThatMakesNoPauseGetsOn) {
     fail_next(Errc::kBusy);
     EXPECT_EQ(append(batch_), ErrorCode::kNotEnoughReplicas);
-    broker.find("t", 0)->next_outcome = broker::AppendOutcome::kAppended;
+    broker.probe("t", 0).append_error = {};
     int refused = 0;
-    for (; refused < 1000 && append(batch_) != ErrorCode::kNone; ++refused) loop.advance_ms(5);
+    for (; refused < 1000 && append(batch_) != ErrorCode::kNone; ++refused) advance_ms(5);
     EXPECT_GT(refused, 10);
     EXPECT_LE(refused, 200);
 }
 
 TEST_F(OrderingTest, AnIdempotentProducerGetsOnWithTheBatchThatWasRefused) {
+    append_sequences(0, 4);
     fail_next(Errc::kNoSpace);
     EXPECT_EQ(append(numbered(4)), ErrorCode::kKafkaStorageError);
-    broker.find("t", 0)->next_outcome = broker::AppendOutcome::kAppended;
+    broker.probe("t", 0).append_error = {};
     EXPECT_EQ(append(numbered(5)), ErrorCode::kKafkaStorageError);
-    loop.advance_ms(5'000);
+    advance_ms(5'000);
     EXPECT_EQ(append(numbered(6)), ErrorCode::kKafkaStorageError);
     EXPECT_EQ(append(numbered(4)), ErrorCode::kNone);
     EXPECT_EQ(append(numbered(5)), ErrorCode::kNone);
@@ -133,23 +135,26 @@ TEST_F(OrderingTest, AnIdempotentProducerGetsOnWithTheBatchThatWasRefused) {
 TEST_F(OrderingTest, AnIdempotentProducerThatGivesABatchUpBeginsAnew) {
     fail_next(Errc::kNoSpace);
     EXPECT_EQ(append(numbered(4)), ErrorCode::kKafkaStorageError);
-    broker.find("t", 0)->next_outcome = broker::AppendOutcome::kAppended;
+    broker.probe("t", 0).append_error = {};
     EXPECT_EQ(append(numbered(5)), ErrorCode::kKafkaStorageError);
     EXPECT_EQ(append(numbered(0, 8)), ErrorCode::kNone);
 }
 
 // Another leader took 4 and 5; then this node led again.
 TEST_F(OrderingTest, ABatchThatComesASecondTimeIsNotEarly) {
+    std::int64_t producer = 0;
     for (const Errc why : {Errc::kNoSpace, Errc::kBusy, Errc::kTimeout}) {
+        append_sequences(0, 4, ++producer);
         fail_next(why);
-        const ErrorCode error = append(numbered(4));
+        const ErrorCode error = append(numbered(4, producer));
         ASSERT_NE(error, ErrorCode::kNone);
-        broker.find("t", 0)->next_outcome = broker::AppendOutcome::kAppended;
-        loop.advance_ms(2'000);
-        EXPECT_EQ(append(numbered(6)), error);
-        EXPECT_EQ(append(numbered(7)), error);
-        EXPECT_EQ(append(numbered(6)), ErrorCode::kNone);
-        EXPECT_EQ(append(numbered(7)), ErrorCode::kNone);
+        broker.probe("t", 0).append_error = {};
+        append_sequences(4, 6, producer);
+        advance_ms(2'000);
+        EXPECT_EQ(append(numbered(6, producer)), error);
+        EXPECT_EQ(append(numbered(7, producer)), error);
+        EXPECT_EQ(append(numbered(6, producer)), ErrorCode::kNone);
+        EXPECT_EQ(append(numbered(7, producer)), ErrorCode::kNone);
     }
 }
 

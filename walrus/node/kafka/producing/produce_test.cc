@@ -50,7 +50,7 @@ TEST_F(ProduceTest, AVeryLargeRequestIsAppendedInStepsAndNotOvertaken) {
     const std::uint64_t first = ask(7, large);
     const std::uint64_t second = ask(7, request());
     EXPECT_FALSE(answered(first));
-    loop.advance_ms(1);
+    advance_ms(1);
     const auto response = reply<ProduceResponse>(7, first);
     EXPECT_EQ(response.topics[0].partitions.back().base_offset, 4998);
     EXPECT_EQ(reply<ProduceResponse>(7, second).topics[0].partitions[0].base_offset, 5000);
@@ -62,26 +62,28 @@ TEST_F(ProduceTest, AVeryLargeRequestIsAppendedAfterItsConnectionHasClosed) {
     large.topics[0].partitions.resize(2500, large.topics[0].partitions[0]);
     ask(7, large);
     handler.reset();
-    loop.advance_ms(1);
+    advance_ms(1);
     EXPECT_EQ(broker.find("t", 0)->info().log_end_offset, Offset{5000});
 }
 
 TEST_F(ProduceTest, AnAnswerWaitsForTheLastPartition) {
-    broker.find("t", 0)->hold_appends = true;
+    broker.probe("t", 0).hold_appends = true;
     ProduceRequest asked = request();
     asked.topics[0].partitions.push_back({1, as_bytes(batch_)});
     const std::uint64_t number = ask(7, asked);
+    run();
     EXPECT_FALSE(answered(number));
-    broker.find("t", 0)->release();
+    broker.probe("t", 0).release();
     EXPECT_EQ(reply<ProduceResponse>(7, number).topics[0].partitions.size(), 2u);
 }
 
 TEST_F(ProduceTest, RequestsInHandDoNotDisturbEachOther) {
-    for (std::int32_t i = 0; i < 3; ++i) broker.find("t", i)->hold_appends = true;
+    for (std::int32_t i = 0; i < 3; ++i) broker.probe("t", i).hold_appends = true;
     std::vector<std::uint64_t> numbers;
     for (int round = 0; round < 4; ++round)
         for (std::int32_t i = 0; i < 3; ++i) numbers.push_back(ask(7, request(i)));
-    for (const std::int32_t i : {2, 0, 1}) broker.find("t", i)->release();
+    run();
+    for (const std::int32_t i : {2, 0, 1}) broker.probe("t", i).release();
     for (std::size_t i = 0; i < numbers.size(); ++i) {
         const auto response = reply<ProduceResponse>(7, numbers[i]);
         EXPECT_EQ(response.topics[0].partitions[0].index, static_cast<std::int32_t>(i % 3));
@@ -94,16 +96,17 @@ TEST_F(ProduceTest, AcksAreWhatTheClientAskedFor) {
     ProduceRequest asked = request();
     asked.acks = 1;
     call<ProduceResponse>(7, asked);
-    EXPECT_EQ(broker.find("t", 0)->last_acks, broker::Acks::kLeader);
+    EXPECT_EQ(broker.probe("t", 0).last_acks, broker::Acks::kLeader);
     asked.acks = -1;
     call<ProduceResponse>(7, asked);
-    EXPECT_EQ(broker.find("t", 0)->last_acks, broker::Acks::kAll);
+    EXPECT_EQ(broker.probe("t", 0).last_acks, broker::Acks::kAll);
 }
 
 TEST_F(ProduceTest, AcksZeroHasNoReplyAndAnErrorClosesTheConnection) {
     ProduceRequest asked = request();
     asked.acks = 0;
     const std::uint64_t good = ask(7, asked);
+    run();
     ASSERT_TRUE(answered(good));
     EXPECT_TRUE(replies->sent[good]->bytes.empty());
     EXPECT_FALSE(closed(good));
@@ -113,10 +116,17 @@ TEST_F(ProduceTest, AcksZeroHasNoReplyAndAnErrorClosesTheConnection) {
 }
 
 TEST_F(ProduceTest, ADuplicateIsASuccessThatSaysWhereItIs) {
-    broker.find("t", 0)->next_outcome = broker::AppendOutcome::kDuplicate;
-    EXPECT_EQ(error_of(call<ProduceResponse>(7, request())), ErrorCode::kNone);
-    broker.find("t", 0)->next_outcome = broker::AppendOutcome::kOutOfOrderSequence;
-    EXPECT_EQ(error_of(call<ProduceResponse>(7, request())), ErrorCode::kOutOfOrderSequenceNumber);
+    const auto send_sequence = [&](std::int32_t sequence) {
+        records::RecordBatchBuilder builder({.id = 7, .epoch = 0, .base_sequence = sequence});
+        builder.add({.timestamp_ms = 1000});
+        batch_ = std::move(builder).finish();
+        return call<ProduceResponse>(7, request());
+    };
+    for (const std::int32_t sequence : {0, 1, 2}) send_sequence(sequence);
+    const ProduceResponse duplicate = send_sequence(1);
+    EXPECT_EQ(error_of(duplicate), ErrorCode::kNone);
+    EXPECT_EQ(duplicate.topics[0].partitions[0].base_offset, 1);
+    EXPECT_EQ(error_of(send_sequence(9)), ErrorCode::kOutOfOrderSequenceNumber);
 }
 
 // --- error paths ---
@@ -156,35 +166,34 @@ TEST_F(ProduceTest, WhatWeDoNotHaveIsRefused) {
 }
 
 TEST_F(ProduceTest, AFullDiskIsNamed) {
-    broker.find("t", 0)->next_outcome = broker::AppendOutcome::kFailed;
-    broker.find("t", 0)->next_status = Error{Errc::kNoSpace, "full"};
+    broker.probe("t", 0).append_error = Error{Errc::kNoSpace, "full"};
     EXPECT_EQ(error_of(call<ProduceResponse>(7, request())), ErrorCode::kKafkaStorageError);
 }
 
 TEST_F(ProduceTest, AnAppendThatTakesTooLongIsAnsweredAndItsEndIsIgnored) {
-    broker.find("t", 0)->hold_appends = true;
+    broker.probe("t", 0).hold_appends = true;
     ProduceRequest asked = request();
     asked.timeout_ms = 2000;
     asked.topics[0].partitions.push_back({1, as_bytes(batch_)});
     const std::uint64_t number = ask(7, asked);
-    loop.advance_ms(1900);
+    advance_ms(1900);
     EXPECT_FALSE(answered(number));
-    loop.advance_ms(700);
+    advance_ms(700);
     const auto response = reply<ProduceResponse>(7, number);
     EXPECT_EQ(response.topics[0].partitions[0].error, ErrorCode::kRequestTimedOut);
     EXPECT_EQ(response.topics[0].partitions[1].error, ErrorCode::kNone);
-    broker.find("t", 0)->release();
-    broker.find("t", 0)->hold_appends = false;
+    broker.probe("t", 0).release();
+    broker.probe("t", 0).hold_appends = false;
     EXPECT_EQ(error_of(call<ProduceResponse>(7, request())), ErrorCode::kNone);
-    loop.advance_ms(2000);
-    EXPECT_EQ(loop.timers(), 0u) << "no clock runs while nobody waits";
+    advance_ms(2000);
+    EXPECT_EQ(loop.timers(), idle_timers) << "no clock runs while nobody waits";
 }
 
 TEST_F(ProduceTest, AConnectionThatEndsLeavesItsAppendsAlone) {
-    broker.find("t", 0)->hold_appends = true;
     const std::uint64_t number = ask(7, request());
+    ASSERT_FALSE(answered(number));
     handler.reset();
-    broker.find("t", 0)->release();
+    run();
     EXPECT_TRUE(answered(number)) << "what is sent then is the connection's to drop";
 }
 
