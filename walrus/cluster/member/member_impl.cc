@@ -106,6 +106,7 @@ Status ClusterMember::Impl::open_hosts() {
     shards_->open(*stores);
     SegmentHostOptions segments = shards_->host_options(0);
     segments.trace = &trace_;
+    segments.node.controller.start_wall_ms = loop_.wall_ms();
     segments_ = std::make_unique<SegmentHost>(
         std::move(segments), StoreContext{options_, loop_, jobs_, state_, [this] { turn(); }, wake},
         *std::move(stores), *placement_);

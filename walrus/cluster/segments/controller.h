@@ -35,6 +35,8 @@ struct ControllerOptions {
     std::size_t failover_window = 256;  // Partitions that fail over at a time.
     CoordinatorOptions coordinator = {};
     RepairOptions repair = {};  // Also used while the broker is not the controller.
+    // The wall time until the first tick.  A broker that is alone seals segments before that tick.
+    std::uint64_t start_wall_ms = 0;
 };
 
 // One thread at a time.  `state` must outlive it; the driver applies commands to it between calls.
@@ -86,8 +88,8 @@ private:
     NodeId self_;
     const ClusterState& state_;
     std::uint64_t ticks_ = 0;
-    std::uint64_t wall_ms_ = 0;       // Of the last tick.
-    std::uint64_t active_since_ = 0;  // In ticks.
+    std::uint64_t wall_ms_ = options_.start_wall_ms;  // Of the last tick.
+    std::uint64_t active_since_ = 0;                  // In ticks.
     ClusterHealth health_;
     // What was known of the nodes when segments were looked at.
     struct Seen {

@@ -27,6 +27,17 @@ bool is_compact_only(const TopicConfig& config) {
            std::string_view::npos;
 }
 
+// Earlier releases recorded no time for a seal that directly followed a start.  The next recorded
+// time is an upper bound.
+std::uint64_t sealed_no_later_than_ms(const Topic& topic, const Segment& segment) {
+    if (segment.sealed_ms != 0) return segment.sealed_ms;
+    for (auto at = topic.segments.upper_bound(segment.number); at != topic.segments.end(); ++at) {
+        if (at->second.opened_ms != 0) return at->second.opened_ms;
+        if (at->second.sealed_ms != 0) return at->second.sealed_ms;
+    }
+    return UINT64_MAX;
+}
+
 }  // namespace
 
 SegmentNumber first_kept_segment(const Topic& topic, std::uint64_t now_ms) {
@@ -78,8 +89,9 @@ std::optional<SegmentNumber> RetentionScan::advance(const Topic& topic, std::uin
         if (budget == 0) return {};
         --budget;
         if (number == topic.last().number || segment.state != SegmentState::kSealed) break;
-        const bool too_old = keep.max_age_ms != 0 && now_ms >= segment.sealed_ms &&
-                             now_ms - segment.sealed_ms > keep.max_age_ms;
+        const std::uint64_t sealed_ms = sealed_no_later_than_ms(topic, segment);
+        const bool too_old =
+            keep.max_age_ms != 0 && now_ms >= sealed_ms && now_ms - sealed_ms > keep.max_age_ms;
         const bool read = read_up_to && segment.end() <= *read_up_to;
         const bool deleted = segment.end() <= topic.log_start_offset();
         // The last one with records tells the next leader of the producers.

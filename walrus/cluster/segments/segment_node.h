@@ -368,7 +368,7 @@ private:
     std::set<TopicId> busy_;               // Told so by out_.
     std::vector<TopicId> unsent_;          // With batches that came since the last output.
     std::uint64_t ticks_ = 1;
-    std::uint64_t wall_ms_ = 0;          // Of the last tick.
+    std::uint64_t wall_ms_ = options_.controller.start_wall_ms;  // Of the last tick.
     Index nodes_version_ = 0;            // The highest Node::version that nodes_changed() has seen.
     std::optional<TopicId> sweep_next_;  // Nothing: no sweep is running.
     bool has_started_ = false;

@@ -430,6 +430,10 @@ TEST(RetentionRules, EachLimitDropsWholeSealedSegmentsAndTheLastStays) {
     topic.config.retention = {.max_age_ms = 5000};
     EXPECT_EQ(first_kept_segment(topic, 7500), 3u);
     EXPECT_EQ(first_kept_segment(topic, 90000), 4u);
+    // A segment without a seal time is as old as its successor.
+    topic.segments.at(1).sealed_ms = 0;
+    EXPECT_EQ(first_kept_segment(topic, 6500), 1u);
+    EXPECT_EQ(first_kept_segment(topic, 7500), 3u);
     topic.config.retention = {.reclaim_read = true};
     topic.cursors["slow"].offset = Offset{15};
     topic.cursors["fast"].offset = Offset{30};

@@ -26,6 +26,7 @@ void Shard::open(SegmentHostOptions options, StoreParts parts, ReplicaPlacement&
     options.node.is_main_shard = false;
     options.node.owns = [this](cluster::TopicId id) { return !foreign_.contains(id); };
     options.trace = &trace_;
+    options.node.controller.start_wall_ms = loop_.wall_ms();
     segments_ = std::make_unique<SegmentHost>(
         std::move(options),
         StoreContext{options_, loop_, jobs_, state_, [this] { work(); }, waker()}, std::move(parts),

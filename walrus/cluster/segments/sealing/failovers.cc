@@ -241,9 +241,9 @@ void Failovers::continue_seal(const Topic& topic, Failover& failover, Output& ou
 
 bool Failovers::propose_unclean(const Topic& topic, const SealCoordinator& coordinator,
                                 Output& out) {
-    reached<"a segment is sealed uncleanly">();
     auto unclean = lost_ends_.settle(topic.last(), coordinator, ticks_);
     if (!unclean) return false;
+    reached<"a segment is sealed uncleanly">();
     unclean->wall_ms = wall_ms_;
     out.proposals.emplace_back(*std::move(unclean));
     return true;
