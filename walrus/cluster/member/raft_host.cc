@@ -169,6 +169,8 @@ Status RaftHost::take(raft::Ready ready) {
 }
 
 Status RaftHost::submit_waiting() {
+    // A failed attempt wakes the loop again, so a full disk is tried only once in each tick.
+    if (out_of_space_ && std::exchange(retried_tick_, ticks_) == ticks_) return {};
     while (!waiting_.empty()) {
         raft::Ready& ready = waiting_.front();
         const Result<bool> is_prepared = ready.must_sync ? store_->prepare_write() : true;

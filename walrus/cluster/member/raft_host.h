@@ -129,6 +129,7 @@ private:
     raft::Index applied_ = 0;
     raft::Index applicable_ = 0;  // Entries up to it are committed, and durable on this broker.
     bool out_of_space_ = false;
+    std::uint64_t retried_tick_ = 0;   // The last tick in which a full disk was tried again.
     std::deque<raft::Ready> waiting_;  // Until the store can take them without blocking.
     std::deque<Promise> promises_;     // Submitted, not durable.
     std::uint64_t persisted_ = 0;
