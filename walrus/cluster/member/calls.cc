@@ -41,6 +41,9 @@ Status Calls::receive(net::PeerId from, std::string_view frame) {
     if (!fields.ok() || kind > kNobody)
         return Error{Errc::kCorruption, "malformed peer request frame"};
     if (kind == kQuestion) {
+        // A transport may repeat a frame, and a repeated GET would consume another record.
+        auto& handled = handled_[from];
+        if (std::exchange(handled[id % handled.size()], id) == id) return {};
         handle(from, id, as_text(fields.take_rest()));
     } else if (kind == kAnswer) {
         measure(id, from);

@@ -6,10 +6,12 @@
 // further.  So a response that arrives too late extends the timeouts of that peer for a while.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -63,6 +65,8 @@ private:
     std::multimap<std::uint64_t, std::uint64_t> deadlines_;  // Ids; also of answered calls.
     std::map<std::uint64_t, std::uint64_t> timed_out_;       // When each of these calls was sent.
     std::map<cluster::NodeId, SlowPeer> slow_peers_;
+    // The ids of the latest requests of each peer, each at its remainder.
+    std::map<cluster::NodeId, std::array<std::optional<std::uint64_t>, 1024>> handled_;
     std::uint64_t now_ms_ = 0;  // Of the last tick.
     // Answers may come when this is gone.
     std::shared_ptr<Calls*> alive_ = std::make_shared<Calls*>(this);

@@ -54,6 +54,22 @@ public:
     Calls callee{2, 200, *callee_transport, 0};
 };
 
+TEST_F(CallsTest, ARequestWhoseFrameIsRepeatedRunsOnce) {
+    int runs = 0;
+    callee.set_handler([&](cluster::NodeId, std::string_view, const auto& respond) {
+        ++runs;
+        respond("ok");
+    });
+    net::TransportHandlers repeating;
+    repeating.receive = [this](net::PeerId from, std::uint8_t, const Payload& frame) {
+        for (int i = 0; i < 2; ++i) EXPECT_TRUE(callee.receive(from, frame.text()));
+    };
+    callee_transport->set_handlers(std::move(repeating));
+    EXPECT_TRUE(call_succeeds());
+    EXPECT_TRUE(call_succeeds());
+    EXPECT_EQ(runs, 2);
+}
+
 TEST_F(CallsTest, TimeoutsGrowWhileResponsesAreLateAndShrinkAfterwards) {
     network.set_delay_ms(1'500);
     EXPECT_FALSE(call_succeeds());
