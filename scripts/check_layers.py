@@ -283,6 +283,8 @@ def check_private(
         return None
     if target in tests and path in tests:
         return None  # Tests help each other.
+    if "walrus/simulator" in (room_of(path), room_of(target)):
+        return None  # It looks inside the broker, and only tests may include it.
     if path in public:
         return f'"{target}" is not among the HEADERS of its room, so it is not installed'
     if not path.startswith(folder + "/"):

@@ -35,8 +35,9 @@ BrokerCluster::~BrokerCluster() {
 
 BrokerHost& BrokerCluster::add_host() {
     const auto after_work = [this](BrokerHost& host) {
-        if (!versions_->check_state(host) || !believes_it_is_controller(host)) return;
-        last_terms_[host.id()] = host.member().metadata_facts().term;
+        versions_->check_state(host);
+        if (!believes_it_is_controller(host)) return;
+        last_terms_[host.id()] = host.member().controller_term();
         highest_term_ = std::max(highest_term_, last_terms_[host.id()]);
     };
     BrokerSettings settings = settings_;

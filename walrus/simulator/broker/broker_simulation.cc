@@ -44,7 +44,7 @@ BrokerSettings settings_for(const SimulationOptions& options, SimContext& contex
     if (context.one_in(2)) config.rack = "rack-";  // Each broker appends 0, 1 or 2.
     if (context.one_in(3)) config.memory_budget = node::kMinMemoryBudgetBytes;
     if (options.workloads.contains(WorkloadKind::kSpace))
-        settings.machine.disk_bytes = SpaceWorkload::kDiskBytes;
+        SpaceWorkload::configure(settings);
     else if (options.loops > 1 && !context.one_in(3))
         config.extra_data_dirs = {std::string(kSecondDisk)};
     settings.has_random_loops = options.loops > 1;
@@ -244,6 +244,7 @@ SimulationResult simulate(const SimulationOptions& options) {
         run_with_gray_failure(*options.gray_failure, cluster);
     else if (is_formed)
         result.planned_faults = run_with_random_faults(options, cluster);
+    if (options.traces && context.violation()) trace_state(cluster);
     if (options.traces) set_log_sink({});
     result.violation = context.violation();
     result.simulated_ms = context.now_ms();

@@ -9,9 +9,20 @@ namespace {
 
 constexpr const char* kBulkTopic = "bulk";
 constexpr std::int32_t kBulkPartitions = 4;
-constexpr std::uint64_t kNearlyFullPercent = 80;
+constexpr std::uint64_t kNearlyFullPercent = 62;
+constexpr std::uint64_t kDiskBytes = 12 << 20;
+// The default reserve of two WAL files lasts for 30,000 flushes, but here it would last for 128.
+constexpr std::uint64_t kReserveBytes = 3 << 20;
+// Background copies must leave this much of a disk to producers.
+constexpr std::uint64_t kProducersBytes = kReserveBytes;
+constexpr std::uint64_t kCopiesInFlightBytes = 300 << 10;
 
 }  // namespace
+
+void SpaceWorkload::configure(BrokerSettings& settings) {
+    settings.machine.disk_bytes = kDiskBytes;
+    settings.config.disk_reserve_bytes = kReserveBytes;
+}
 
 SpaceWorkload::SpaceWorkload(BrokerCluster& cluster)
     : cluster_(cluster), context_(cluster.context()) {
@@ -48,17 +59,25 @@ void SpaceWorkload::write(std::int32_t partition) {
 
 void SpaceWorkload::watch_disks() {
     if (is_deleted_) return;
-    for (BrokerHost* const host : cluster_.members())
-        if (host->is_ready() && !host->member().space())
-            context_.fail("disk-filled",
-                          "broker {} ran out of space after the producers had stopped: {}",
-                          host->id(), host->member().space().error().message);
-    context_.after_ms(200, [this] { watch_disks(); });
+    for (BrokerHost* const host : cluster_.members()) {
+        if (!host->is_running()) continue;
+        const std::uint64_t copied = host->member().repair_stats().received.bytes;
+        const std::uint64_t free_bytes = host->platform().disk_space("").free_bytes;
+        Copies& before = copies_[host->id()];
+        if (before.incarnation != host->incarnation() || free_bytes > kProducersBytes)
+            before = {host->incarnation(), copied};
+        if (copied > before.bytes + kCopiesInFlightBytes)
+            context_.fail(
+                "disk-filled",
+                "repair has copied {} bytes to a nearly full disk of broker {}, and {} are left",
+                copied - before.bytes, host->id(), free_bytes);
+    }
+    context_.after_ms(10, [this] { watch_disks(); });
 }
 
 std::string SpaceWorkload::finish() {
     is_writing_ = false;
-    if (is_deleted_) return used_percent() < 50 ? "" : "the space of the deleted topic is not free";
+    if (is_deleted_) return used_percent() < 40 ? "" : "the space of the deleted topic is not free";
     if (!std::exchange(is_deleting_, true))
         any_broker_.send(wire::DeleteTopicsRequest{{kBulkTopic}, {{kBulkTopic}}, 5'000}, {},
                          [this](ErrorCode error, const auto&) {

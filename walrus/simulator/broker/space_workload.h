@@ -9,16 +9,22 @@
 namespace walrus::broker_sim {
 
 // In half of the runs, it writes until the brokers reject it.  In the others, it stops before the
-// first fault, when a disk is nearly full, and then no disk may become full.
+// first fault, when a disk is nearly full, and background copies must then leave space free.
 class SpaceWorkload final : public Workload {
 public:
-    static constexpr std::uint64_t kDiskBytes = 12 << 20;
+    static void configure(BrokerSettings& settings);
 
     explicit SpaceWorkload(BrokerCluster& cluster);
 
     std::string finish() override;
 
 private:
+    // What repair had copied to a broker when its disk last had enough space.
+    struct Copies {
+        std::uint64_t incarnation = 0;
+        std::uint64_t bytes = 0;
+    };
+
     void write(std::int32_t partition);
     // Checks that background copies have not filled a disk, and schedules the next check.
     void watch_disks();
@@ -30,6 +36,7 @@ private:
     const bool overfills_ = context_.one_in(2);
     std::deque<ClientConnection> leaders_;
     ClientConnection any_broker_{cluster_, AnyBroker()};
+    std::map<NodeId, Copies> copies_;
     bool is_writing_ = true;
     bool is_deleting_ = false;
     bool is_deleted_ = false;

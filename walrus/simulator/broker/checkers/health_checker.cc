@@ -40,6 +40,34 @@ std::string check_broker(BrokerHost& host) {
 
 }  // namespace
 
+void trace_state(BrokerCluster& cluster) {
+    const SimContext& context = cluster.context();
+    for (BrokerHost* const host : cluster.members()) {
+        for (const std::string& path : host->disk().files())
+            context.trace("FILE {} {}", path,
+                          host->disk().read_file(path).value_or(std::vector<std::byte>()).size());
+        if (!host->is_running()) continue;
+        const auto facts = host->member().metadata_facts();
+        context.trace(
+            "BROKER {}: controller {}, {} voters, {} learners, applied index {}, {} replicas, {} "
+            "bytes",
+            host->id(), host->member().controller(), facts.voters.size(), facts.learners.size(),
+            facts.applied_index, host->member().replica_usage().replicas,
+            host->disk().used_bytes());
+    }
+    if (cluster.controller() == nullptr) return;
+    for (const auto& [id, partition] : cluster.controller()->member().state().data().topics) {
+        for (const auto& [number, segment] : partition.segments) {
+            std::string replicas;
+            for (const cluster::ReplicaId& each : segment.replicas)
+                replicas += fmt::format(" {}", each.node);
+            context.trace("SEGMENT {} #{}: state {}, base {}, {} records, leader {}, replicas{}",
+                          partition.name, number, static_cast<int>(segment.state),
+                          segment.base.value, segment.length, segment.leader.node, replicas);
+        }
+    }
+}
+
 std::string check_health(BrokerCluster& cluster) {
     SimContext& context = cluster.context();
     BrokerHost& first = cluster.first_member();
@@ -63,6 +91,11 @@ std::string check_health(BrokerCluster& cluster) {
         if (host->member().state().state_hash() != state.state_hash())
             context.fail("history-hash", "the states of brokers {} and {} differ", first.id(),
                          host->id());
+    for (const auto& [id, partition] : state.data().topics)
+        for (const auto& [number, segment] : partition.segments)
+            if (segment.state == cluster::SegmentState::kSealed && segment.sealed_ms == 0)
+                context.fail("undated-segment", "segment {} of {} has no time for retention to use",
+                             number, partition.name);
     if (const auto fault = fault_of(state.data())) context.fail("topic-torn", "{}", *fault);
     for (const auto& [name, entry] : state.data().notes)
         if (cluster::class_of_entry(name).has(cluster::EntryClass::kUnlisted))

@@ -11,4 +11,7 @@ namespace walrus::broker_sim {
 // Records a violation for damage that cannot go away.  All members must be running.
 std::string check_health(BrokerCluster& cluster);
 
+// Adds the brokers' files and the controller's segments to the trace.
+void trace_state(BrokerCluster& cluster);
+
 }  // namespace walrus::broker_sim

@@ -51,10 +51,10 @@ std::string too_new_in_call_frame(std::string_view frame, char known_types) {
 
 }  // namespace
 
-bool VersionChecker::check_state(BrokerHost& host) {
+void VersionChecker::check_state(BrokerHost& host) {
     const cluster::ClusterState& state = host.member().state();
     const cluster::Index index = state.applied_index();
-    if (std::exchange(checked_indexes_[host.id()], index) == index) return false;
+    if (std::exchange(checked_indexes_[host.id()], index) == index) return;
     const std::uint64_t hash = state.data().history_hash;
     if (history_hashes_.try_emplace(index, hash).first->second != hash)
         context_.fail("history-hash", "broker {} differs from the others at metadata index {}",
@@ -65,7 +65,6 @@ bool VersionChecker::check_state(BrokerHost& host) {
     cluster_version_ = std::max(cluster_version_, state.cluster_version());
     if (highest_target_ < cluster::kMaxClusterVersion)
         highest_target_ = std::max(highest_target_, cluster::version_state(state.data()).target);
-    return true;
 }
 
 void VersionChecker::check_frame(BrokerHost& sender, std::uint8_t channel, std::string_view frame) {

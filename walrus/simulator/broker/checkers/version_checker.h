@@ -18,8 +18,8 @@ public:
     explicit VersionChecker(SimContext& context) : context_(context) {}
 
     // Checks the broker's history hash against the other brokers', and its cluster version against
-    // its build.  Returns true if the broker has applied a command since the last call.
-    bool check_state(BrokerHost& host);
+    // its build.
+    void check_state(BrokerHost& host);
     // Checks that every build that the cluster version allows can read a frame that `sender` sends.
     void check_frame(BrokerHost& sender, std::uint8_t channel, std::string_view frame);
     // Checks that every build that the cluster version allows can read the broker's data directory.

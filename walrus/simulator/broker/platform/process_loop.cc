@@ -59,8 +59,12 @@ void ProcessLoop::schedule_batch() {
 }
 
 void ProcessLoop::run_batch() {
+    constexpr std::uint64_t kMaxBusyBatches = 5'000;  // They take about one second.
     for (std::size_t left = posted_.size(); left > 0 && !is_paused_; --left) run_first();
     is_scheduled_ = false;
+    busy_batches_ = posted_.empty() ? 0 : busy_batches_ + 1;
+    if (busy_batches_ > kMaxBusyBatches)
+        context_.fail("busy-loop", "an event loop has kept waking itself {} times", busy_batches_);
     after_work_();
     schedule_batch();
 }

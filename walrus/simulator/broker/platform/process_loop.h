@@ -46,6 +46,7 @@ private:
     std::deque<std::function<void()>> posted_;
     std::unordered_map<net::TimerId, std::function<void()>> timers_;
     net::TimerId last_timer_ = 0;
+    std::uint64_t busy_batches_ = 0;  // The successive batches that have left more work.
     bool is_scheduled_ = false;
     bool is_paused_ = false;
 };
