@@ -43,6 +43,7 @@ BrokerSettings settings_for(const SimulationOptions& options, SimContext& contex
         {"walrus.replication.factor", std::to_string(std::min<std::size_t>(options.brokers, 3))}};
     if (context.one_in(2)) config.rack = "rack-";  // Each broker appends 0, 1 or 2.
     if (context.one_in(3)) config.memory_budget = node::kMinMemoryBudgetBytes;
+    if (context.one_in(8)) config.read_cache_bytes = 32 << 20;
     if (options.workloads.contains(WorkloadKind::kSpace))
         SpaceWorkload::configure(settings);
     else if (options.loops > 1 && !context.one_in(3))

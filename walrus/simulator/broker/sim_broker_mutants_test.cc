@@ -106,10 +106,10 @@ constexpr std::array<PastFault, 8> kPastFaults = {{
     {Defect::kRefusedCreationOverwrites, "RefusedCreationOverwrites", "topic-torn", kTopicOperator,
      1},
     {Defect::kAlterLeftUnfinished, "AlterLeftUnfinished", "topic-torn", kTopicOperator, 1},
-    {Defect::kVoterLeavesUnchecked, "VoterLeavesUnchecked", "quorum-lost", kClusterOperator, 1},
+    {Defect::kVoterLeavesUnchecked, "VoterLeavesUnchecked", "no controller", kClusterOperator, 37},
     {Defect::kRemovalNeedsSpace, "RemovalNeedsSpace", "the space", kSpace, 1},
     {Defect::kRepairIgnoresSpace, "RepairIgnoresSpace", "disk-filled", kSpace, 1},
-    {Defect::kTimeSearchUnconfirmed, "TimeSearchUnconfirmed", "lookup-missed", kFetches, 1},
+    {Defect::kTimeSearchUnconfirmed, "TimeSearchUnconfirmed", "lookup-missed", kFetches, 36},
     {Defect::kFetchExceedsMaxBytes, "FetchExceedsMaxBytes", "fetch-too-large", kFetches, 1},
 }};
 

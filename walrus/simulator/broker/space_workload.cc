@@ -34,7 +34,7 @@ SpaceWorkload::SpaceWorkload(BrokerCluster& cluster)
     if (!context_.run_until([this] { return used_percent() >= kNearlyFullPercent; }, 60'000))
         context_.fail("setup", "the disks take no more than {} %", used_percent());
     is_writing_ = overfills_;
-    if (!overfills_) watch_disks();
+    watch_disks();
 }
 
 std::uint64_t SpaceWorkload::used_percent() {

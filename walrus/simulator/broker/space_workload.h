@@ -9,7 +9,7 @@
 namespace walrus::broker_sim {
 
 // In half of the runs, it writes until the brokers reject it.  In the others, it stops before the
-// first fault, when a disk is nearly full, and background copies must then leave space free.
+// first fault, when a disk is nearly full.  Background copies must never use the reserve.
 class SpaceWorkload final : public Workload {
 public:
     static void configure(BrokerSettings& settings);

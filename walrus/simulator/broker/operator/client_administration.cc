@@ -9,6 +9,8 @@
 namespace walrus::broker_sim {
 namespace {
 
+using namespace std::string_view_literals;
+
 constexpr const char* kGuardedTopic = "guarded";
 constexpr const char* kScratchTopic = "scratch";
 constexpr std::int8_t kDescribeOperation = 8;
@@ -142,6 +144,50 @@ void plan_share_offsets(Routine& routine, const std::string& group) {
     await_topics("the deleted offset of a share group still exists", 0);
 }
 
+wire::JoinGroupRequest classic_join(const std::string& group, const std::string& member) {
+    // This is version 0 of the consumer protocol's subscription to kScratchTopic.
+    constexpr auto kSubscription = "\0\0\0\0\0\1\0\7scratch\377\377\377\377"sv;
+    return {group, 600'000, 600'000, member, {}, "consumer", {{"range", as_bytes(kSubscription)}}};
+}
+
+// A classic consumer owns the only partition when a KIP-848 consumer joins and converts the group.
+void plan_migration_of(Routine& routine, const std::string& group, const std::string& member,
+                       std::int32_t generation) {
+    // This is version 0 of the consumer protocol's assignment, with partition 0 of kScratchTopic.
+    constexpr auto kAssignment = "\0\0\0\0\0\1\0\7scratch\0\0\0\1\0\0\0\0\377\377\377\377"sv;
+    ClientConnection& coordinator = routine.connect();
+    wire::ConsumerGroupHeartbeatRequest beat{group, "newcomer", 0, {}, {}, 300'000, {}, "scr.*"};
+    beat.owned.emplace();
+    const wire::SyncGroupRequest sync{
+        group, generation, member, {}, "consumer", "range", {{member, as_bytes(kAssignment)}}};
+    // A new coordinator need not know a generation that has no assignment yet.
+    routine.attempt(coordinator, sync);
+    routine.await(coordinator, beat, "a KIP-848 consumer cannot join a classic group",
+                  [&routine](ErrorCode error, const auto& response) {
+                      if (response.assignment && !response.assignment->topics.empty())
+                          routine.cluster().context().fail(
+                              "two-owners", "a new member got the partition of a classic member");
+                      return error == ErrorCode::kNone;
+                  },
+                  {1});
+    routine.inspect(coordinator, wire::HeartbeatRequest{group, generation, member});
+    routine.inspect(coordinator, classic_join(group, member));
+    beat.member_epoch = -1;
+    routine.attempt(coordinator, beat, {1});
+    routine.change(coordinator, wire::DeleteGroupsRequest{{group}}, ErrorCode::kNonEmptyGroup);
+}
+
+void plan_migration(Routine& routine, const std::string& group) {
+    routine.add("a request has no response", [&routine, group](const Routine::Proceed& proceed) {
+        routine.connect().send(
+            classic_join(group, ""), {1, 3}, [=, &routine](ErrorCode error, const auto& joined) {
+                if (error == ErrorCode::kNone)
+                    plan_migration_of(routine, group, joined.member_id, joined.generation_id);
+                proceed(Routine::Next::kContinue);
+            });
+    });
+}
+
 void plan_abort_of(Routine& routine, const std::string& name, std::int64_t id, std::int16_t epoch) {
     const broker::TopicPartition partition{kScratchTopic, 0};
     ClientConnection& leader = routine.connect(partition);
@@ -188,8 +234,8 @@ std::unique_ptr<Workload> start_client_administration(BrokerCluster& cluster) {
     cluster.create_topic({kGuardedTopic});
     cluster.create_topic({kScratchTopic});
     return std::make_unique<Routine>(cluster, [](Routine& routine, std::uint64_t round) {
-        constexpr std::array kPlans = {plan_acl_and_quota, plan_user, plan_group_deletion,
-                                       plan_share_offsets, plan_forced_abort};
+        constexpr std::array kPlans = {plan_acl_and_quota, plan_user,         plan_group_deletion,
+                                       plan_share_offsets, plan_forced_abort, plan_migration};
         routine.cluster().context().pick(kPlans)(routine, fmt::format("client-{}", round));
     });
 }

@@ -52,7 +52,15 @@ public:
                      return Next::kRepeat;
                  });
     }
-    // Sends a request that changes nothing, and accepts any well-formed response.
+    // Sends a request once, and ends the round unless it succeeds.
+    template <class Request>
+    void attempt(ClientConnection& connection, const Request& request, SendOptions options = {}) {
+        exchange(connection, request, options, "a request has no response",
+                 [](ErrorCode error, const auto&) {
+                     return error == ErrorCode::kNone ? Next::kContinue : Next::kAbandon;
+                 });
+    }
+    // Sends a request once, and accepts any well-formed response.
     template <class Request>
     void inspect(ClientConnection& connection, const Request& request) {
         exchange(connection, request, {}, "a request has no response",

@@ -35,8 +35,10 @@ void TopicOperator::step() {
     context_.after_ms(context_.between(1, 150), [this] { step(); });
 }
 
-// The larger topics need more than one command.
+// Creating a larger topic needs several commands, and so does every change of the largest.
 std::uint32_t TopicOperator::draw_partitions() {
+    if (cluster_.settings().machine.disk_bytes == 0 && context_.one_in(400))
+        return cluster::kTopicSlicePartitions + 4;
     return static_cast<std::uint32_t>(context_.between(1, 6) + (context_.one_in(20) ? 36 : 0));
 }
 

@@ -65,10 +65,10 @@ TEST_F(SingleBroker, AMetadataLogWithoutSpaceDoesNotKeepTheLoopBusy) {
 }
 
 TEST_F(SingleBroker, MayStopDecidesBeforeItsPageLeavesTheLoop) {
-    const auto may_stop = std::make_shared<std::atomic<bool>>(true);
+    const auto may_stop = std::make_shared<std::atomic<bool>>(false);
     const node::AdminPagePtr page = host_.platform().admin()->cluster->stop_page({}, may_stop);
     while (page->gather()) continue;
-    EXPECT_FALSE(*may_stop);
+    EXPECT_TRUE(*may_stop);
     host_.crash(testing::CrashKind::kKill);
     EXPECT_NE(page->write().value().find("may_stop"), std::string::npos);
 }
