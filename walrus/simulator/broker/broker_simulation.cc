@@ -56,6 +56,7 @@ BrokerSettings settings_for(const SimulationOptions& options, SimContext& contex
     if (options.first_cluster_version != 0) settings.max_version = options.first_cluster_version;
     const std::uint64_t small = context.random().next();  // Each bit shrinks one constant.
     settings.machine.tuning.member = [small](member::MemberOptions& member) {
+        member.repair.piece_bytes = 16 << 10;
         member.snapshot_entries = (small & 1) != 0 ? 40 : 400;
         member.send_window = {.min_bytes = (small & 2) != 0 ? 512U : 16'384U, .max_bytes = 1 << 20};
     };
