@@ -102,13 +102,14 @@ struct PastFault {
 };
 
 constexpr std::array<PastFault, 8> kPastFaults = {{
-    {Defect::kCreationDropsPartitions, "CreationDropsPartitions", "-lost", kTopicOperator, 1},
+    {Defect::kCreationDropsPartitions, "CreationDropsPartitions", "-lost", kTopicOperator, 24},
     {Defect::kRefusedCreationOverwrites, "RefusedCreationOverwrites", "topic-torn", kTopicOperator,
      1},
     {Defect::kAlterLeftUnfinished, "AlterLeftUnfinished", "topic-torn", kTopicOperator, 283},
-    {Defect::kVoterLeavesUnchecked, "VoterLeavesUnchecked", "no controller", kClusterOperator, 37},
+    {Defect::kVoterLeavesUnchecked, "VoterLeavesUnchecked", "no controller", kClusterOperator,
+     1205},
     {Defect::kRemovalNeedsSpace, "RemovalNeedsSpace", "the space", kSpace, 1},
-    {Defect::kRepairIgnoresSpace, "RepairIgnoresSpace", "disk-filled", kSpace, 214},
+    {Defect::kRepairIgnoresSpace, "RepairIgnoresSpace", "disk-filled", kSpace, 219},
     {Defect::kTimeSearchUnconfirmed, "TimeSearchUnconfirmed", "lookup-missed", kFetches, 36},
     {Defect::kFetchExceedsMaxBytes, "FetchExceedsMaxBytes", "fetch-too-large", kFetches, 1},
 }};
