@@ -44,7 +44,7 @@ def read_lines() -> dict[str, dict[int, bool]]:
         report = subprocess.run(["gcov", "--json-format", "--stdout", notes], cwd=BUILD,
                                 check=True, capture_output=True)
         for source in json.loads(report.stdout)["files"]:
-            name = os.path.relpath(BUILD / source["file"], ROOT)
+            name = os.path.relpath(ROOT / source["file"], ROOT)
             for line in source["lines"] if name.startswith(MODULES) else ():
                 lines[name][line["line_number"]] |= line["count"] > 0
     return lines
