@@ -1,6 +1,6 @@
 walrus_room(wal
   HEADERS format.h journal_file.h many_topics.h options.h read_cache.h record.h verify.h wal.h
-          scrub.h space.h
+          scrub.h space.h ballast.h
   SOURCES format.cc frame.cc write/group_gate.cc log_directory.cc read/log_fetcher.cc log_files.cc
           read/log_index.cc read/log_reader.cc recovery/log_walk.cc write/log_writer.cc
           write/log_writer_commit.cc options.cc recovery/recovery.cc recovery/repair.cc shard.cc

@@ -2,6 +2,7 @@
 
 #include "walrus/base/log.h"
 #include "walrus/base/thread_name.h"
+#include "walrus/wal/ballast.h"
 
 namespace walrus::wal {
 namespace {
@@ -116,13 +117,18 @@ bool Keeper::is_space_requested() const {
            now_ms() < options_.space_pressure->release_until_ms;
 }
 
+// Appends use the ballast while the next file is ready.  Deletions then need that file.
+std::uint64_t Keeper::needed_empty_files() const {
+    return writer_.staging().left_in_file() < ballast_bytes(files_.config().file_size) / 2 ? 1 : 0;
+}
+
 bool Keeper::is_release_due() const {
     return is_space_requested() && now_ms() >= next_release_ms_ && writer_.state() &&
-           (writer_.file_supply().is_next_ready() || files_.has_spares());
+           (writer_.file_supply().ready_files() > needed_empty_files() || files_.has_spares());
 }
 
 void Keeper::release_empty_files(MutexLock& lock) {
-    const Status released = writer_.file_supply().release_empty_files(lock);
+    const Status released = writer_.file_supply().release_empty_files(lock, needed_empty_files());
     if (released) return;
     next_release_ms_ = now_ms() + kSpaceRequestMs;
     log(LogLevel::kWarn, "cannot delete empty WAL files: " + released.error().to_string());

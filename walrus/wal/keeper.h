@@ -35,6 +35,9 @@ public:
     void look_at_retention_within(std::uint64_t ms);
     // Returns the total time for which appends have waited for a WAL file because of the rewrite.
     std::uint64_t rewrite_delay_us() const { return rewrite_delay_ns_ / 1'000; }
+    // Returns true if this log should delete its empty files now.
+    bool is_release_due() const;
+    void release_empty_files(MutexLock& lock);
     void stop();
     void join();
 
@@ -47,9 +50,8 @@ private:
     bool keep_sorting(MutexLock& lock);
     // Returns true while a rewrite on this disk needs the space of the empty files.
     bool is_space_requested() const;
-    // Returns true if this log should delete its empty files now.
-    bool is_release_due() const;
-    void release_empty_files(MutexLock& lock);
+    // Returns the number of empty files that this log keeps even if their space is requested.
+    std::uint64_t needed_empty_files() const;
 
     const Options& options_;
     LogWriter& writer_;

@@ -6,6 +6,7 @@
 #include <limits>
 
 #include "walrus/base/log.h"
+#include "walrus/wal/ballast.h"
 #include "walrus/wal/recovery/recovery.h"
 
 namespace walrus::wal {
@@ -139,7 +140,7 @@ Status Shard::recover_and_start() {
     config.durability = durability_;
     config.sync_interval_ms = std::max<std::uint64_t>(1, options_.sync_interval_ms);
     config.threading = options_.threading;
-    config.ballast_bytes = std::min<std::uint64_t>(1 << 20, config_.file_size / 8);
+    config.ballast_bytes = ballast_bytes(config_.file_size);
     config.clock = options_.clock;
     std::unique_ptr<env::IoQueue> queue;
     if (config_.uring && threaded()) {
@@ -177,7 +178,9 @@ Status Shard::recover_and_start() {
     // Before the reign, which may have to wait for the next file.
     if (threaded()) keeper_->start();
     // A full disk must not keep anybody from reading; the next append tries again.
-    if (const Status begun = begin_reign(lock); !begun && begun.error().code != Errc::kNoSpace)
+    // Restarts must not use up the ballast.
+    if (const Status begun = begin_reign(lock, Admission::kData);
+        !begun && begun.error().code != Errc::kNoSpace)
         return begun;
     return {};
 }
@@ -202,12 +205,12 @@ void Shard::start_readers_and_rewriter() {
 
 // What follows carries an epoch of its own, so that nothing which an earlier run had in flight
 // behind the recovered end can pass for part of the log.
-Status Shard::begin_reign(MutexLock& lock) {
+Status Shard::begin_reign(MutexLock& lock, Admission admission) {
     if (!reign_pending_) return {};
     std::byte body[4];
     const std::uint64_t snapshot_bytes = snapshot_pending_ ? roll_bytes() : 0;
-    WALRUS_RETURN_IF_ERROR(writer_->reserve(lock, full_frame_size(sizeof body) + snapshot_bytes,
-                                            LogWriter::Admission::kControl));
+    WALRUS_RETURN_IF_ERROR(
+        writer_->reserve(lock, full_frame_size(sizeof body) + snapshot_bytes, admission));
     if (!reign_pending_) return {};
     reign_pending_ = false;
     store_le(body, static_cast<std::uint32_t>(options_.random->next()));
@@ -247,7 +250,7 @@ Status Shard::close() {
     MutexLock lock(writer_->mutex());
     Status status = writer_->sync(lock);
     const bool is_durable = status.has_value();
-    if (status) status = begin_reign(lock);
+    if (status) status = begin_reign(lock, Admission::kData);
     if (status) status = writer_->reserve(lock, full_frame_size(0), LogWriter::Admission::kControl);
     if (status) {
         FrameHeader header;
@@ -289,7 +292,7 @@ Result<TopicState*> Shard::find_or_create(MutexLock& lock, std::string_view name
                                           std::uint64_t more_bytes, Admission admission) {
     const std::uint64_t create_bytes = full_frame_size(name.size());
     for (;;) {
-        WALRUS_RETURN_IF_ERROR(begin_reign(lock));
+        WALRUS_RETURN_IF_ERROR(begin_reign(lock, admission));
         const bool creating = table_.load(name) == nullptr;
         WALRUS_RETURN_IF_ERROR(
             writer_->reserve(lock, more_bytes + (creating ? create_bytes : 0), admission));
@@ -427,7 +430,7 @@ void Shard::poisoned(const Error& cause) {
 
 Result<Shard::Appended> Shard::stage_control(MutexLock& lock, TopicState& topic,
                                              const ControlFrame& frame) {
-    WALRUS_RETURN_IF_ERROR(begin_reign(lock));
+    WALRUS_RETURN_IF_ERROR(begin_reign(lock, Admission::kControl));
     WALRUS_RETURN_IF_ERROR(
         writer_->reserve(lock, full_frame_size(frame.body.size()), LogWriter::Admission::kControl));
     if (topic.deleted) return Error{Errc::kNotFound, "topic " + topic.name + ": was deleted"};

@@ -144,7 +144,7 @@ private:
     Status recover_and_start();
     Result<std::unique_ptr<env::MappedRing>> recover_log(struct RecoveredLog& recovered);
     void start_readers_and_rewriter();
-    Status begin_reign(MutexLock& lock);
+    Status begin_reign(MutexLock& lock, Admission admission);
     LogFilesConfig files_config() const;
     Status make_first_file(std::optional<Lsn>& unfilled);
     void stage_snapshot();

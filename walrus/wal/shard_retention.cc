@@ -161,6 +161,7 @@ Result<std::uint64_t> Shard::retention_pass() {
         MutexLock lock(writer_->mutex());
         index_->retry_catalog();
         if (!threaded()) store_left_indexes(lock);
+        if (!threaded() && keeper_->is_release_due()) keeper_->release_empty_files(lock);
     }
     const Status adopted = adopt_catalog();  // Its failure must not keep space from being freed.
     WALRUS_RETURN_IF_ERROR(truncate_by_policy());
@@ -222,8 +223,13 @@ Result<bool> Shard::try_sorting(bool space_only) {
     return more;
 }
 
+// A file that a reader holds is deleted instead of reused, and another log could take its space.
 void Shard::close_idle_readers_if_low() {
-    if (options_.space_pressure != nullptr && options_.space_pressure->is_low) readers_->clear();
+    MutexLock lock(writer_->mutex());
+    const bool needs_file = !writer_->file_supply().is_next_ready();
+    lock.unlock();
+    if (needs_file || (options_.space_pressure != nullptr && options_.space_pressure->is_low))
+        readers_->clear();
 }
 
 }  // namespace walrus::wal

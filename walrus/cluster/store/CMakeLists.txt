@@ -11,7 +11,7 @@ walrus_room(cluster_store
   DEPS    walrus::base walrus::cluster_segments walrus::env walrus::wal
   TESTS   adopted_test.cc checkpoint_test.cc copies_test.cc driven_test.cc parts_test.cc
           record_test.cc replica_limit_test.cc retirement_test.cc store_checkpoint_test.cc
-          store_classes_test.cc store_test.cc
+          store_classes_test.cc store_test.cc urgent_writes_test.cc
   TEST_DEPS walrus::testing
   FUZZERS replica_record_fuzz.cc
 )

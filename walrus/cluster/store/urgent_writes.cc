@@ -1,4 +1,5 @@
 // The writes that a ReplicaStore completes although a WAL cannot get its next file.
+#include <algorithm>
 #include <map>
 #include <set>
 #include <variant>
@@ -7,8 +8,21 @@
 #include "walrus/base/coverage_mark.h"
 #include "walrus/base/defect.h"
 #include "walrus/cluster/store/store.h"
+#include "walrus/wal/ballast.h"
+#include "walrus/wal/space.h"
 
 namespace walrus::replica_store {
+namespace {
+
+// Each flush takes a block of the ballast.  Over time, fences and small removals would leave no
+// block for the removal of a large topic, so they get only the first quarter.
+bool is_ballast_scarce(const wal::Wal& log, std::uint64_t file_bytes) {
+    const wal::WritePosition at = wal::write_position(log);
+    return !wal::space_of(log) &&
+           at.file_lsn + file_bytes <= at.end_lsn + wal::ballast_bytes(file_bytes) / 4 * 3;
+}
+
+}  // namespace
 
 void ReplicaStore::submit_urgent_writes() {
     reached<"urgent writes pass a full WAL">();
@@ -20,6 +34,18 @@ void ReplicaStore::submit_urgent_writes() {
             removal_at.try_emplace(waiting_.front().done.key, frames.size());
         frames.push_back(std::move(waiting_.front()));
     }
+    std::uint64_t freed_bytes = 0;
+    for (const auto& [key, position] : removal_at) {
+        if (const auto active = copies_.find(key); active != copies_.end())
+            freed_bytes += active->second.last_mark().bytes;
+        else if (const RetiredCopy* const retired = retired_.find(key))
+            freed_bytes += retired->end.bytes;
+    }
+    // Small removals wait until they add up.
+    const bool may_submit = freed_bytes >= options_.file_size_bytes / 4 / part_count() ||
+                            std::ranges::none_of(logs_, [this](CopyLog* log) {
+                                return is_ballast_scarce(log->wal(), options_.file_size_bytes);
+                            });
     std::set<cluster::SegmentKey> blocked;
     for (std::size_t i = 0; i < frames.size(); ++i) {
         Frame& frame = frames[i];
@@ -29,7 +55,7 @@ void ReplicaStore::submit_urgent_writes() {
             frames[removal->second].done.cost_bytes += frame.done.cost_bytes;
             continue;
         }
-        const bool is_next = !blocked.contains(key) && !deferred_.contains(key);
+        const bool is_next = may_submit && !blocked.contains(key) && !deferred_.contains(key);
         // After a failure, retry() submits the frame again and handles the error.
         if (is_next && frame.batches.empty() && health_ && submit(frame, true)) continue;
         blocked.insert(key);

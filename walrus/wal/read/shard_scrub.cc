@@ -49,7 +49,7 @@ Status Shard::leave_file(std::uint64_t number) {
     // Until a topic catalog is stored, recovery also scans the file before the current one.
     const std::uint64_t last = catalog_.empty() ? number + 1 : number;
     for (std::uint64_t blocks = 1; index_->current().number() <= last; ++blocks) {
-        WALRUS_RETURN_IF_ERROR(begin_reign(lock));
+        WALRUS_RETURN_IF_ERROR(begin_reign(lock, Admission::kData));
         WALRUS_RETURN_IF_ERROR(
             writer_->reserve(lock, 2 * env::kBlockSize, LogWriter::Admission::kData));
         writer_->staging().pad_to_next_block();

@@ -50,9 +50,9 @@ Status FileSupply::prepare(MutexLock& lock) {
     return status;
 }
 
-Status FileSupply::release_empty_files(MutexLock& lock) {
-    last_ready_ = current_;
-    const std::uint64_t first = current_ + 1;
+Status FileSupply::release_empty_files(MutexLock& lock, std::uint64_t kept) {
+    last_ready_ = std::min(last_ready_, current_ + kept);
+    const std::uint64_t first = last_ready_ + 1;
     lock.unlock();
     Status released = files_.release_from(first);
     lock.lock();

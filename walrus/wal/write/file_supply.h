@@ -51,8 +51,10 @@ public:
     }
     // Prepares one more file, and passes the result to the callers of obtain_next().
     Status prepare(MutexLock& lock);
-    // Deletes the prepared and spare files.  Only the maintenance thread may call it.
-    Status release_empty_files(MutexLock& lock);
+    // Deletes the spare files, and the prepared ones after the first `kept`.  If there is a
+    // maintenance thread, only that thread may call it.
+    Status release_empty_files(MutexLock& lock, std::uint64_t kept);
+    std::uint64_t ready_files() const { return last_ready_ - current_; }
 
 private:
     Status wait_for_keeper(MutexLock& lock);

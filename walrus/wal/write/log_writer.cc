@@ -186,7 +186,7 @@ Status LogWriter::reserve(MutexLock& lock, std::uint64_t size, Admission admissi
         const std::uint64_t left = staging_.left_in_file();
         const std::uint64_t kept =
             admission == Admission::kControl || supply_.is_next_ready() ? 0 : config_.ballast_bytes;
-        if (left >= size + (is_urgent ? kept / 2 : kept)) {
+        if (left >= size + (is_urgent ? kept / 4 : kept)) {
             if (fits(size)) return {};
             if (now) return refuse_for_space();
             WALRUS_RETURN_IF_ERROR(wait_for_space(lock, size));

@@ -75,7 +75,7 @@ struct LogWriterStats {
 class LogWriter {
 public:
     // kDataNow: kBusy where kData waits for room.
-    // kUrgentNow is like kDataNow, but may use half of the ballast.
+    // kUrgentNow is like kDataNow, but may use three quarters of the ballast.
     enum class Admission { kData, kDataNow, kUrgentNow, kControl };
 
     // `queue` may be null: then every piece is written by a plain durable write.
