@@ -314,15 +314,20 @@ void Storage::retire_superseded() {
 // A small checkpoint fits into the file that the WAL has prepared.
 std::uint64_t Storage::needed_free_bytes() const {
     const std::uint64_t file_bytes = options_.file_size_bytes;
-    return snapshot().size_bytes + (state_.live_bytes() + file_bytes / 4) / file_bytes * file_bytes;
+    // The next snapshot can exceed the current one by what the log has added since.
+    const std::uint64_t growth_bytes = is_low_on_space_ ? state_.live_bytes() : 0;
+    return snapshot().size_bytes + growth_bytes +
+           (state_.live_bytes() + file_bytes / 4) / file_bytes * file_bytes;
 }
 
 bool Storage::checkpoint_due() const {
     if (checkpoint_needed_) return true;
-    const std::uint64_t interval_bytes =
-        is_low_on_space_ ? options_.file_size_bytes / 4 : 2 * options_.file_size_bytes;
+    const std::uint64_t file_bytes = options_.file_size_bytes;
+    // There may be no further file, so the previous one is freed as soon as the log has left it.
+    if (is_low_on_space_ && state_.live_bytes() < file_bytes / 4 * 3)
+        return end_.value / file_bytes > checkpoint_start_.value / file_bytes;
     // A log that grows by less than what is rewritten would cost more than it saves.
-    return end_ - checkpoint_end_ >= std::max(interval_bytes, 4 * state_.live_bytes());
+    return end_ - checkpoint_end_ >= std::max(2 * file_bytes, 4 * state_.live_bytes());
 }
 
 Status Storage::write_checkpoint(std::uint64_t boot, std::uint64_t max_bytes) {
@@ -334,6 +339,7 @@ Status Storage::write_checkpoint(std::uint64_t boot, std::uint64_t max_bytes) {
     const std::size_t records = state_.checkpoint_records();
     const std::uint64_t frames_before = last_frame_;
     const Lsn start = end_;
+    if (checkpoint.next_record == 0) checkpoint_start_ = start;
     while (checkpoint.next_record < records && (end_ - start) + frame_bytes_ < max_bytes) {
         Record record = state_.checkpoint_record(checkpoint.next_record++, checkpoint.boot);
         if (forgets && std::holds_alternative<raft::Entry>(record)) continue;

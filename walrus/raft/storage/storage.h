@@ -210,6 +210,7 @@ private:
     std::uint64_t last_frame_ = 0;
     Offset frame_offset_;             // Of the last frame's first record.
     Lsn end_;                         // Of the last frame.
+    Lsn checkpoint_start_;            // The end of the log before the latest checkpoint.
     Lsn checkpoint_end_;              // Of the last checkpoint.
     bool checkpoint_needed_ = false;  // state_ is ahead of the log.
     // A random number stands in for the boot number if the disk was too full to store the next one.

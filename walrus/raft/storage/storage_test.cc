@@ -421,6 +421,26 @@ TEST_F(StorageTest, AFullDiskRefusesAndTheSameBatchGoesThroughLater) {
     EXPECT_EQ(store_->restored().entries, before.entries);
 }
 
+TEST_F(StorageTest, OnAFullDiskTheLogAlternatesBetweenItsTwoFiles) {
+    auto write_votes = [this, term = raft::Term{1}]() mutable {
+        for (int i = 0; i < 100; ++i) {
+            ASSERT_NO_FATAL_FAILURE(submit_durably(batches_.sync({++term, 2, 0})));
+            // Another program takes whatever becomes free.
+            if (term > 100) env_->set_capacity(env_->used_bytes() + (16 << 10));
+        }
+    };
+    open();
+    store_->set_low_on_space(true);
+    for (raft::Index index = 1; index <= 4; ++index)
+        submit_durably(batches_.sync(
+            {1, 2, 0}, {command(index, 1, std::string(options().file_size_bytes / 12, 'x'))}));
+    ASSERT_NO_FATAL_FAILURE(write_votes());
+    ASSERT_NO_FATAL_FAILURE(write_votes());
+    open();  // The reader of the recovery must not keep a file from being reused.
+    store_->set_low_on_space(true);
+    write_votes();
+}
+
 TEST_F(StorageTest, ItOpensWithoutSpaceForACheckpointAndWritesOneLater) {
     open();
     env_->set_capacity(env_->used_bytes());
