@@ -95,7 +95,7 @@ walrus_room(broker
           remote/object_format_test.cc remote/tiering_test.cc remote/restore_test.cc
           remote/bucket_safety_test.cc
           share/share_test.cc groups/group_operations_test.cc cluster_notebook_test.cc
-          compaction/lost_outputs_test.cc
+          compaction/lost_outputs_test.cc compaction/compaction_plan_test.cc
           remote/extent_cache_test.cc remote/bucket_test.cc cancel_scope_test.cc
   TEST_DEPS walrus::testing
   FUZZERS call_fuzz.cc compaction/compaction_fuzz.cc transactions/transaction_fuzz.cc

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "walrus/cluster/segments/retention.h"
+
 namespace walrus::broker {
 namespace {
 
@@ -38,7 +40,9 @@ std::optional<CompactionPlan> plan_compaction(const cluster::ClusterState& state
         is_overdue = age_of(topic.first().opened_ms) >= rules.max_lag_ms;
     }
     for (const auto& [number, segment] : topic.segments) {
-        if (number == topic.last().number || age_of(segment.sealed_ms) < rules.min_lag_ms) break;
+        if (number == topic.last().number ||
+            age_of(cluster::sealed_no_later_than_ms(topic, segment)) < rules.min_lag_ms)
+            break;
         const Offset from = std::max(dirty, segment.base);
         const Offset to = std::min(stable, segment.base + segment.length);
         if (from >= to) continue;

@@ -7,6 +7,7 @@
 #include "walrus/broker/partition/expiry_search.h"
 #include "walrus/broker/topics/cluster_configs.h"
 #include "walrus/broker/topics/topic_config_table.h"
+#include "walrus/cluster/segments/retention.h"
 
 namespace walrus::broker {
 namespace {
@@ -22,8 +23,9 @@ std::optional<std::uint64_t> unless_negative(std::int64_t value) {
     return value < 0 ? std::nullopt : std::optional(static_cast<std::uint64_t>(value));
 }
 
-std::uint64_t sealed_age_ms(const cluster::Segment& segment, std::uint64_t wall_ms) {
-    return wall_ms - std::min(wall_ms, segment.sealed_ms);
+std::uint64_t sealed_age_ms(const cluster::Topic& topic, const cluster::Segment& segment,
+                            std::uint64_t wall_ms) {
+    return wall_ms - std::min(wall_ms, cluster::sealed_no_later_than_ms(topic, segment));
 }
 
 std::uint64_t local_size_bytes(const LedPartition& partition) {
@@ -97,9 +99,9 @@ Offset tiering_goal(const LedPartition& partition, const TieringRules& rules,
     if (!rules.is_tiered) return {};
     std::uint64_t newer_bytes = partition.open_bytes;
     for (const auto& [number, segment] : std::views::reverse(partition.topic.segments)) {
-        const bool is_due =
-            (rules.copy_lag_ms && sealed_age_ms(segment, wall_ms) >= *rules.copy_lag_ms) ||
-            (rules.copy_lag_bytes && newer_bytes >= *rules.copy_lag_bytes);
+        const bool is_due = (rules.copy_lag_ms && sealed_age_ms(partition.topic, segment,
+                                                                wall_ms) >= *rules.copy_lag_ms) ||
+                            (rules.copy_lag_bytes && newer_bytes >= *rules.copy_lag_bytes);
         if (segment.length > 0 && is_due) return segment.base + segment.length;
         newer_bytes += segment.bytes;
     }
@@ -156,7 +158,8 @@ std::optional<cluster::SegmentNumber> plan_offload(const LedPartition& partition
     for (std::size_t i = 0; i < kSegmentsPerOffload && kept->first < last_with_records; ++i) {
         const cluster::Segment& segment = kept->second;
         local_bytes -= segment.bytes;
-        const bool is_due = (rules.local_ms && sealed_age_ms(segment, wall_ms) > *rules.local_ms) ||
+        const bool is_due = (rules.local_ms &&
+                             sealed_age_ms(partition.topic, segment, wall_ms) > *rules.local_ms) ||
                             (rules.local_bytes && local_bytes >= *rules.local_bytes);
         if (!is_due || segment.end() > uploaded) break;
         ++kept;

@@ -27,8 +27,8 @@ bool is_compact_only(const TopicConfig& config) {
            std::string_view::npos;
 }
 
-// Earlier releases recorded no time for a seal that directly followed a start.  The next recorded
-// time is an upper bound.
+}  // namespace
+
 std::uint64_t sealed_no_later_than_ms(const Topic& topic, const Segment& segment) {
     if (segment.sealed_ms != 0) return segment.sealed_ms;
     for (auto at = topic.segments.upper_bound(segment.number); at != topic.segments.end(); ++at) {
@@ -37,8 +37,6 @@ std::uint64_t sealed_no_later_than_ms(const Topic& topic, const Segment& segment
     }
     return UINT64_MAX;
 }
-
-}  // namespace
 
 SegmentNumber first_kept_segment(const Topic& topic, std::uint64_t now_ms) {
     std::size_t budget = std::numeric_limits<std::size_t>::max();
@@ -97,7 +95,7 @@ std::optional<SegmentNumber> RetentionScan::advance(const Topic& topic, std::uin
         // The last one with records tells the next leader of the producers.
         const bool compacted =
             topic.compacted.companion != 0 && segment.end() <= topic.compacted.end &&
-            (number < last_with_records_ || now_ms > segment.sealed_ms + kProducersMs);
+            (number < last_with_records_ || now_ms - std::min(now_ms, sealed_ms) > kProducersMs);
         if (!too_old && !read && !deleted && !compacted) break;
     }
     measured_from_ = 0;

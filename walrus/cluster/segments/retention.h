@@ -9,6 +9,10 @@
 
 namespace walrus::cluster {
 
+// Returns the time of the seal.  Earlier releases recorded none for a seal that directly followed a
+// start.  The result is then the next recorded time, or UINT64_MAX.
+std::uint64_t sealed_no_later_than_ms(const Topic& topic, const Segment& segment);
+
 // The first segment to keep: everything below exceeds a limit of the topic's retention.  Unsealed
 // segments and the last one always stay.  `now_ms` is the wall clock.
 SegmentNumber first_kept_segment(const Topic& topic, std::uint64_t now_ms);
