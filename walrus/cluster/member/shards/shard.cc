@@ -81,7 +81,6 @@ void Shard::load_metadata(ShardUpdate metadata) {
 }
 
 void Shard::replace_metadata(ShardUpdate metadata) {
-    if (!is_running_) return;
     load_metadata(std::move(metadata));
     segments_->metadata_replaced();
     work();
@@ -92,6 +91,15 @@ void Shard::update_metadata(std::vector<ShardUpdate>& updates) {
     if (!is_running_) return;
     bool has_effects = false;
     for (ShardUpdate& update : updates) {
+        if (update.facts != nullptr) {
+            set_facts(*update.facts);
+            continue;
+        }
+        if (update.is_snapshot) {
+            replace_metadata(std::move(update));
+            if (!is_running_) return;
+            continue;
+        }
         const cluster::TopicId id = update.changed.topic;
         const bool concerns_segments = id != 0 || update.state.nodes;
         foreign_.insert(update.foreign.begin(), update.foreign.end());

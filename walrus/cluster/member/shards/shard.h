@@ -26,8 +26,12 @@ struct ClusterFacts {
     bool is_tracing = false;
 };
 
+// Everything that a shard keeps about the cluster arrives in these updates, in the order of the
+// log.
 struct ShardUpdate {
     cluster::StateUpdate state = {};
+    bool is_snapshot = false;                        // `state` replaces all earlier metadata.
+    std::shared_ptr<const ClusterFacts> facts = {};  // An update with facts has nothing else.
     // Lists compaction output in `state` that another shard stores.
     std::vector<cluster::TopicId> foreign = {};
     cluster::SegmentKey changed = {};  // The partition and segment that the command named, or 0.
@@ -70,9 +74,7 @@ public:
 
     // --- messages of the main loop ---
     void tick(std::uint64_t wall_ms, cluster::RepairShares shares);
-    void set_facts(ClusterFacts facts);
     void update_metadata(std::vector<ShardUpdate>& updates);
-    void replace_metadata(ShardUpdate metadata);
     void step(cluster::Message message);
 
     // --- PartitionHost ---
@@ -92,6 +94,8 @@ public:
 private:
     bool is_running() const override { return is_running_; }
     bool is_metadata_log_full() const override { return facts_.is_metadata_log_full; }
+    void set_facts(ClusterFacts facts);
+    void replace_metadata(ShardUpdate metadata);
     void load_metadata(ShardUpdate metadata);
     // Carries out the effects of all input so far, and then notifies the callers and the watcher.
     void work();

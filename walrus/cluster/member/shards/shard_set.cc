@@ -243,9 +243,8 @@ ClusterFacts ShardSet::facts() const {
 
 void ShardSet::send_facts() {
     if (shards_.empty()) return;
-    const ClusterFacts now = facts();
-    for (const auto& each : shards_)
-        each->to_shard->send([&shard = *each->shard, now] { shard.set_facts(now); });
+    const auto now = std::make_shared<const ClusterFacts>(facts());
+    for (const auto& each : shards_) each->updates.send({.facts = now});
 }
 
 bool ShardSet::tick(std::uint64_t wall_ms) {
@@ -263,7 +262,7 @@ bool ShardSet::tick(std::uint64_t wall_ms) {
     }
     shares = {std::max(shares.receiving, 1U), std::max(shares.sending, 1U)};
     segments_->share_repair_rates(shares);
-    const ClusterFacts now = facts();
+    const auto now = std::make_shared<const ClusterFacts>(facts());
     bool is_responsive = true;
     for (const auto& each : shards_) {
         const std::uint64_t missed = each->unanswered_ticks++;
@@ -275,17 +274,16 @@ bool ShardSet::tick(std::uint64_t wall_ms) {
                     "shard {} has not responded for {} ms; check the CPU load and the disks",
                     each->number, missed * parts_.options.tick_ms));
         if (missed > 0) continue;
-        each->to_shard->send(
-            [&handle = *each, now, wall_ms, shares, sent_ms = parts_.loop.now_ms()] {
-                handle.shard->set_facts(now);
-                // After a stall, the old time would make producers expire early.
-                handle.shard->tick(wall_ms + (handle.loop.now_ms() - sent_ms), shares);
-                handle.to_main->enqueue([&handle, status = status_of(handle.shard->segments())] {
-                    handle.status = status;
-                    handle.unanswered_ticks = 0;
-                });
-                handle.to_main->flush(false);
+        each->updates.enqueue({.facts = now});
+        each->to_shard->send([&handle = *each, wall_ms, shares, sent_ms = parts_.loop.now_ms()] {
+            // After a stall, the old time would make producers expire early.
+            handle.shard->tick(wall_ms + (handle.loop.now_ms() - sent_ms), shares);
+            handle.to_main->enqueue([&handle, status = status_of(handle.shard->segments())] {
+                handle.status = status;
+                handle.unanswered_ticks = 0;
             });
+            handle.to_main->flush(false);
+        });
     }
     return is_responsive;
 }
@@ -320,7 +318,8 @@ Status ShardSet::check_capacity(cluster::Durability durability) const {
 // a partition and its older output can be in different shards.
 std::vector<ShardUpdate> ShardSet::divide_metadata() {
     sent_nodes_ = parts_.state.data().nodes;
-    std::vector<ShardUpdate> all(shards_.size(), {.state = cluster::initial_update(parts_.state)});
+    std::vector<ShardUpdate> all(
+        shards_.size(), {.state = cluster::initial_update(parts_.state), .is_snapshot = true});
     for (const auto& [id, partition] : parts_.state.data().topics) {
         map_.add(parts_.state, partition);
         const std::uint32_t owner = shard_of(id);
@@ -337,11 +336,7 @@ void ShardSet::metadata_replaced() {
     if (shards_.empty()) return;
     map_.remove_deleted(parts_.state);
     std::vector<ShardUpdate> all = divide_metadata();
-    for (const auto& each : shards_)
-        each->to_shard->send(
-            [&shard = *each->shard, metadata = std::move(all[each->number - 1])]() mutable {
-                shard.replace_metadata(std::move(metadata));
-            });
+    for (const auto& each : shards_) each->updates.send(std::move(all[each->number - 1]));
 }
 
 void ShardSet::metadata_changed(const cluster::CommandBody& command,
