@@ -45,7 +45,7 @@ BrokerSettings settings_for(const SimulationOptions& options, SimContext& contex
     if (context.one_in(3)) config.memory_budget = node::kMinMemoryBudgetBytes;
     if (context.one_in(8)) config.read_cache_bytes = 32 << 20;
     if (options.workloads.contains(WorkloadKind::kSpace))
-        SpaceWorkload::configure(settings);
+        SpaceWorkload::configure(settings, context);
     else if (options.loops > 1 && !context.one_in(3))
         config.extra_data_dirs = {std::string(kSecondDisk)};
     settings.has_random_loops = options.loops > 1;

@@ -78,6 +78,9 @@ protected:
     bool run_seed(std::uint64_t seed) {
         const std::uint64_t loops = test_number("WALRUS_LOOPS", 0);
         SimulationOptions options = options_for_seed(seed);
+        if (const char* const wanted = std::getenv("WALRUS_SIM_ONLY");
+            wanted != nullptr && describe(options).find(wanted) == std::string::npos)
+            return true;
         if (loops != 0) options.loops = static_cast<std::uint32_t>(loops);
         if (test_switch("WALRUS_SIM_OBJECT_STORE")) {
             options.gray_failure.reset();
@@ -118,6 +121,7 @@ protected:
     }
 
     void print_progress(std::uint64_t first) const {
+        if (seeds_ == 0) return;
         const double cpu_ms = 1e3 * static_cast<double>(std::clock() - began_cpu_) / CLOCKS_PER_SEC;
         fmt::print("{} seeds from {} in {} s: {:.0f} ms of CPU time and {} simulated s per seed\n",
                    seeds_, first, elapsed_s(), cpu_ms / static_cast<double>(seeds_),
@@ -150,7 +154,9 @@ TEST_F(SimBroker, BrokersKeepTheirInvariantsUnderEveryFault) {
         test_switch("WALRUS_SIM_SEEDS")
             ? test_number("WALRUS_SIM_SECONDS", UINT64_MAX)
             : std::min<std::uint64_t>(test_number("WALRUS_SIM_SECONDS", 12), 12);
-    while (run_seed(first + seeds()) && seeds() < max_seeds && cpu_s() < max_s) continue;
+    for (std::uint64_t count = 1;
+         run_seed(first + count - 1) && count < max_seeds && cpu_s() < max_s; ++count)
+        if (count % 500 == 0) print_progress(first);
     print_progress(first);
     for (const auto& [event, count] : counts()) fmt::print("{:>10} {}\n", count, event);
     print_unreached_marks();

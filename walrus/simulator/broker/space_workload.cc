@@ -9,19 +9,19 @@ namespace {
 
 constexpr const char* kBulkTopic = "bulk";
 constexpr std::int32_t kBulkPartitions = 4;
-constexpr std::uint64_t kNearlyFullPercent = 62;
 constexpr std::uint64_t kDiskBytes = 12 << 20;
-// The default reserve of two WAL files lasts for 30,000 flushes, but here it would last for 128.
+// The default reserve of two WAL files lasts for only 128 flushes here, so the disk can be
+// exhausted. This reserve outlasts the run.
 constexpr std::uint64_t kReserveBytes = 3 << 20;
 // Background copies must leave this much of a disk to producers.
 constexpr std::uint64_t kProducersBytes = kReserveBytes;
-constexpr std::uint64_t kCopiesInFlightBytes = 300 << 10;
+constexpr std::uint64_t kCopiesInFlightBytes = 300 << 10;  // Each shard has its own.
 
 }  // namespace
 
-void SpaceWorkload::configure(BrokerSettings& settings) {
+void SpaceWorkload::configure(BrokerSettings& settings, SimContext& context) {
     settings.machine.disk_bytes = kDiskBytes;
-    settings.config.disk_reserve_bytes = kReserveBytes;
+    if (context.one_in(2)) settings.config.disk_reserve_bytes = kReserveBytes;
 }
 
 SpaceWorkload::SpaceWorkload(BrokerCluster& cluster)
@@ -31,10 +31,12 @@ SpaceWorkload::SpaceWorkload(BrokerCluster& cluster)
         leaders_.emplace_back(cluster, broker::TopicPartition{kBulkTopic, index});
         write(index);
     }
-    if (!context_.run_until([this] { return used_percent() >= kNearlyFullPercent; }, 60'000))
+    const bool has_large_reserve = cluster.settings().config.disk_reserve_bytes != 0;
+    const std::uint64_t nearly_full_percent = has_large_reserve ? 62 : 80;
+    if (!context_.run_until([&] { return used_percent() >= nearly_full_percent; }, 60'000))
         context_.fail("setup", "the disks take no more than {} %", used_percent());
     is_writing_ = overfills_;
-    watch_disks();
+    if (has_large_reserve) watch_disks();
 }
 
 std::uint64_t SpaceWorkload::used_percent() {
@@ -66,7 +68,7 @@ void SpaceWorkload::watch_disks() {
         Copies& before = copies_[host->id()];
         if (before.incarnation != host->incarnation() || free_bytes > kProducersBytes)
             before = {host->incarnation(), copied};
-        if (copied > before.bytes + kCopiesInFlightBytes)
+        if (copied > before.bytes + kCopiesInFlightBytes * cluster_.settings().config.loops)
             context_.fail(
                 "disk-filled",
                 "repair has copied {} bytes to a nearly full disk of broker {}, and {} are left",

@@ -12,7 +12,7 @@ namespace walrus::broker_sim {
 // first fault, when a disk is nearly full.  Background copies must never use the reserve.
 class SpaceWorkload final : public Workload {
 public:
-    static void configure(BrokerSettings& settings);
+    static void configure(BrokerSettings& settings, SimContext& context);
 
     explicit SpaceWorkload(BrokerCluster& cluster);
 

@@ -7,6 +7,11 @@
 #include "walrus/simulator/broker/operator/admin_client.h"
 
 namespace walrus::broker_sim {
+namespace {
+
+constexpr std::size_t kMaxBrokers = 7;
+
+}  // namespace
 
 ClusterOperator::ClusterOperator(BrokerCluster& cluster, std::uint64_t duration_ms)
     : cluster_(cluster),
@@ -14,9 +19,9 @@ ClusterOperator::ClusterOperator(BrokerCluster& cluster, std::uint64_t duration_
       end_ms_(context_.now_ms() + duration_ms),
       operations_{&ClusterOperator::maintain} {
     // Each run has its own mix, so that some runs repeat a few operations often.
-    for (const auto operation :
-         {&ClusterOperator::reassign, &ClusterOperator::tune, &ClusterOperator::add_broker,
-          &ClusterOperator::remove_broker, &ClusterOperator::lose_broker})
+    for (const auto operation : {&ClusterOperator::reassign, &ClusterOperator::tune,
+                                 &ClusterOperator::add_broker, &ClusterOperator::remove_broker,
+                                 &ClusterOperator::replace_broker, &ClusterOperator::lose_broker})
         if (cluster.settings().max_version == cluster::kMaxClusterVersion && !context_.one_in(3))
             operations_.push_back(operation);
     step();
@@ -87,22 +92,29 @@ void ClusterOperator::maintain() {
 }
 
 void ClusterOperator::add_broker() {
-    constexpr std::size_t kMaxBrokers = 7;
     if (cluster_.size() >= kMaxBrokers && cluster_.members().size() >= cluster_.replicas()) return;
     ++in_flight_;
     join(cluster_.add_host());
 }
 
-void ClusterOperator::join(BrokerHost& host) {
-    context_.after_ms(100, [this, &host] {
+void ClusterOperator::replace_broker() {
+    if (cluster_.size() >= kMaxBrokers) return;
+    const NodeId replaced = cluster_.random_host().id();
+    ++in_flight_;
+    join(cluster_.add_host(), replaced);
+}
+
+void ClusterOperator::join(BrokerHost& host, NodeId replaced) {
+    context_.after_ms(100, [this, &host, replaced] {
         host.config().join = PeerNetwork::address_of(cluster_.random_host().id());
         const Status started = host.start();
-        if (!started && started.error().code == Errc::kTimeout) return join(host);
+        if (!started && started.error().code == Errc::kTimeout) return join(host, replaced);
         if (!started)
             context_.fail("broker-failed", "broker {} cannot join: {}", host.id(),
                           started.error().to_string());
         context_.count("brokers added");
         --in_flight_;
+        if (replaced != cluster::kNobody) decommission(replaced);
     });
 }
 

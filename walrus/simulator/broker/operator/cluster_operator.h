@@ -27,11 +27,13 @@ private:
     void maintain();
     void add_broker();
     void remove_broker();
+    // Adds a broker, and decommissions a live one as soon as the new one has joined.
+    void replace_broker();
     // Destroys a broker together with its disks.
     void lose_broker();
 
-    // Starts a new broker until it has joined.
-    void join(BrokerHost& host);
+    // Starts a new broker until it has joined, and then decommissions `replaced`.
+    void join(BrokerHost& host, NodeId replaced = cluster::kNobody);
     // Repeats the request until it is accepted or refused, as walrus-cli does.
     void decommission(NodeId broker);
     void call(std::string_view verb, NodeId broker = cluster::kNobody);
