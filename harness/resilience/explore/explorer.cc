@@ -227,7 +227,7 @@ public:
         fmt::print("{} of {} runs passed, with --seed {}.\n", passed_, runs_, limits_.seed);
         const std::uint64_t unproven = runs_ - passed_ - (failure_ ? 1 : 0);
         if (unproven > 0) {
-            fmt::print("{} runs proved nothing. Their bundles are in {}.\n", unproven,
+            fmt::print("{} of the runs proved nothing. See the reports in {}.\n", unproven,
                        options_.bundle_directory);
         }
         if (!unavailable_.empty()) {
@@ -297,6 +297,8 @@ private:
         const std::string text = scenario_text(trial.schedule, seed);
         auto scenario = parse_resilience(text, scenario_.path);
         if (!scenario) return std::move(scenario).error();
+        if (!terminal_.is_quiet)
+            fmt::print(stderr, "Starting {} with {}.\n", name, schedule_summary(trial.schedule));
         RunOptions options = options_;
         trial.bundle = options.bundle_directory += "/" + name;
         const auto result =

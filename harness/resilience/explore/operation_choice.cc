@@ -10,6 +10,11 @@ Result<OperatorPlan> choose_operations(const ResilienceScenario& scenario, const
                                        const ExploreOptions& limits) {
     using Names = std::vector<std::string>;
     if (limits.operations == Names{"none"}) return OperatorPlan{};
+    for (const std::string& name : limits.operations)
+        if (limits.operations.size() > 1 && (name == "all" || name == "none"))
+            return Error{
+                Errc::kInvalidArgument,
+                fmt::format("--operations: \"{}\" cannot be combined with other operations", name)};
     OperatorPlan plan = scenario.load.operator_plan;
     // Other brokers that speak Kafka's protocol may lack its admin APIs.
     const bool has_admin_apis = system.driver == "walrusd" || system.driver == "kafka";

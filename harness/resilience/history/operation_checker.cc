@@ -22,7 +22,7 @@ public:
         }
     }
 
-    TopicFindings run() && {
+    TopicFindings run(bool has_disk_errors) && {
         if (is_created_) {
             check_responses();
             check_existence();
@@ -32,7 +32,7 @@ public:
         std::int32_t index = 0;
         for (const InspectedPartition& partition : topic_.partitions) {
             check_replicas(index, partition);
-            check_directories(index++, partition);
+            check_directories(index++, partition, has_disk_errors);
         }
         return std::move(findings_);
     }
@@ -218,11 +218,13 @@ private:
     }
 
     // A broker chooses the directory itself for a replica that it loses and gets again.
-    void check_directories(std::int32_t index, const InspectedPartition& partition) {
+    void check_directories(std::int32_t index, const InspectedPartition& partition,
+                           bool has_disk_errors) {
         if (partition.is_moving) {
             return findings_.unfinished.push_back(fmt::format(
                 "the move of {}-{} to another log directory did not finish", topic_.name, index));
         }
+        if (has_disk_errors) return;
         for (const auto& replica : partition.directories) {
             const auto drops_replica = [&](const Operation& each) {
                 return each.kind == kReassign && each.partition == index &&
@@ -250,13 +252,32 @@ private:
 
 }  // namespace
 
-TopicFindings check_topic(std::span<const Operation> operations, const InspectedTopic& topic) {
-    return TopicCheck(operations, topic).run();
+TopicFindings check_topic(std::span<const Operation> operations, const InspectedTopic& topic,
+                          bool has_disk_errors) {
+    return TopicCheck(operations, topic).run(has_disk_errors);
+}
+
+std::string lack_of_operations(std::span<const Operation> operations) {
+    constexpr int kEnoughOperations = 10;
+    if (operations.empty()) return "the operator could not send any request";
+    const auto accepted =
+        std::ranges::count(operations, OperationOutcome::kAccepted, &Operation::outcome);
+    const auto unknown =
+        std::ranges::count(operations, OperationOutcome::kUnknown, &Operation::outcome);
+    if (accepted >= kEnoughOperations || accepted > unknown) return "";
+    const auto failed = std::find_if(
+        operations.rbegin(), operations.rend(),
+        [](const Operation& each) { return each.outcome != OperationOutcome::kAccepted; });
+    return fmt::format(
+        "the brokers accepted only {} of the operator's {} requests; the last error was {}",
+        accepted, operations.size(), failed->error);
 }
 
 void check_operations(const History& history, HistoryVerdict& verdict) {
+    const bool has_disk_errors =
+        std::ranges::count(history.faults, std::string_view("eio-on-sync"), &FaultRecord::kind) > 0;
     for (const InspectedTopic& topic : history.inspected_topics) {
-        const TopicFindings findings = check_topic(history.operations, topic);
+        const TopicFindings findings = check_topic(history.operations, topic, has_disk_errors);
         for (const std::string& what : findings.lost)
             verdict.note(AnomalyKind::kLostWrite, 1, what);
         for (const std::string& what : findings.wrong)

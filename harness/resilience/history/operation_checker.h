@@ -26,8 +26,13 @@ struct TopicFindings {
 };
 
 // Checks a topic that was inspected after the last of `operations` had returned.  Only the
-// placement is checked for a topic that no operation tried to create.
-TopicFindings check_topic(std::span<const Operation> operations, const InspectedTopic& topic);
+// placement is checked for a topic that no operation tried to create.  A broker moves partitions
+// away from a failed disk, so the log directories are not compared if `has_disk_errors` is set.
+TopicFindings check_topic(std::span<const Operation> operations, const InspectedTopic& topic,
+                          bool has_disk_errors = false);
+
+// Returns why the operations are too few to prove anything, or "" if they are enough.
+std::string lack_of_operations(std::span<const Operation> operations);
 
 // Adds the anomalies of all inspected topics to the verdict.
 void check_operations(const History& history, HistoryVerdict& verdict);

@@ -149,6 +149,26 @@ TEST_F(OperationChecker, AMoveMustReachItsDirectory) {
     EXPECT_EQ(findings().unfinished.size(), 1U);
 }
 
+TEST_F(OperationChecker, APartitionMayLeaveAFailedDisk) {
+    send({.kind = kMove, .broker = 1, .directory = "/b"});
+    partition().directories = {{1, "/a"}};
+    History history;
+    history.operations = operations;
+    history.inspected_topics = {topic};
+    for (const std::string kind : {"kill", "eio-on-sync"}) {
+        history.faults.push_back({.kind = kind});
+        HistoryVerdict verdict;
+        check_operations(history, verdict);
+        EXPECT_EQ(verdict.found().empty(), kind == "eio-on-sync");
+    }
+}
+
+TEST_F(OperationChecker, AFewAcceptedRequestsAmongManyTimeoutsProveNothing) {
+    EXPECT_EQ(lack_of_operations(operations), "");
+    for (int i = 0; i < 34; ++i) send({.kind = kGrow}, kUnknown).error = "a timeout";
+    EXPECT_THAT(lack_of_operations(operations), HasSubstr("only 2 of the operator's 36"));
+}
+
 TEST_F(OperationChecker, ASavedHistoryHasTheAnomaliesInItsVerdict) {
     send({.kind = kGrow, .partitions = 2});
     partition().records.clear();

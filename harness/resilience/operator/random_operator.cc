@@ -32,11 +32,8 @@ void RandomOperator::stop() {
         operations_.insert(operations_.end(), stream.operations().begin(),
                            stream.operations().end());
     streams_.clear();
-    if (std::ranges::count(operations_, OperationOutcome::kAccepted, &Operation::outcome) > 0)
-        return;
-    context_.history.note(
-        fmt::format("the brokers accepted no request of the operator: {}",
-                    operations_.empty() ? "none could be sent" : operations_.back().error));
+    if (const std::string lack = lack_of_operations(operations_); !lack.empty())
+        context_.history.note(lack);
 }
 
 void RandomOperator::inspect_topics(std::size_t min_brokers) {
@@ -55,6 +52,8 @@ void RandomOperator::inspect_topics(std::size_t min_brokers) {
 void RandomOperator::inspect(const std::string& name, std::size_t min_brokers,
                              std::uint64_t deadline_ns) {
     const bool with_records = std::ranges::count(context_.load_topics, name) == 0;
+    const bool has_disk_errors =
+        std::ranges::count(context_.scenario.faults, FaultKind::kEioOnSync, &FaultPlan::kind) > 0;
     Result<InspectedTopic> topic = InspectedTopic{};
     TopicFindings findings;
     const auto is_settled = [&] {
@@ -64,7 +63,7 @@ void RandomOperator::inspect(const std::string& name, std::size_t min_brokers,
                                                       topic->brokers.size(), min_brokers)};
         }
         if (!topic) return topic.error().code == Errc::kUnsupported;
-        findings = check_topic(operations_, *topic);
+        findings = check_topic(operations_, *topic, has_disk_errors);
         return findings.is_safe() && findings.unfinished.empty();
     };
     const std::uint64_t left_ns =

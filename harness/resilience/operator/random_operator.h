@@ -18,7 +18,7 @@ public:
     // Starts sending requests.  The nodes must offer an OperatorClient.
     explicit RandomOperator(const OperatorContext& context);
 
-    // Waits for the requests in flight.  Invalidates the run if no request was accepted.
+    // Waits for the requests in flight.  Invalidates the run if too few were accepted.
     void stop();
     // Waits until each topic agrees with its requests or the recovery timeout has passed, and
     // writes the topic to the history.  Call stop() first.  Does nothing if an earlier call timed
