@@ -14,10 +14,10 @@ namespace {
 
 using Survivors = std::vector<Survivor>;
 
-Result<Survivors> open_survivors(env::Env& env, const std::vector<BrokerDirectories>& brokers) {
+Result<Survivors> open_survivors(env::Env& env, const Request& request) {
     Survivors survivors;
-    for (const BrokerDirectories& directories : brokers) {
-        Result<Survivor> survivor = Survivor::open(env, directories);
+    for (const BrokerDirectories& directories : request.brokers) {
+        Result<Survivor> survivor = Survivor::open(env, directories, request.clock, request.random);
         if (!survivor) return survivor.error();
         survivors.push_back(*std::move(survivor));
     }
@@ -80,7 +80,7 @@ Status check_unchanged(const Survivor& survivor, const Plan& plan) {
 }  // namespace
 
 Result<Outcome> recover(env::Env& env, const Request& request) {
-    Result<Survivors> survivors = open_survivors(env, request.brokers);
+    Result<Survivors> survivors = open_survivors(env, request);
     if (!survivors) return survivors.error();
     const Survivor* interrupted = find_interrupted(*survivors);
     const bool is_fresh = interrupted == nullptr && request.inventory_files.empty();
@@ -107,7 +107,7 @@ Result<Outcome> recover(env::Env& env, const Request& request) {
 
 Status export_inventories(env::Env& env, const std::vector<BrokerDirectories>& brokers,
                           const std::string& path) {
-    const Result<Survivors> survivors = open_survivors(env, brokers);
+    const Result<Survivors> survivors = open_survivors(env, {.brokers = brokers});
     if (!survivors) return survivors.error();
     if (find_interrupted(*survivors) != nullptr)
         return Error{

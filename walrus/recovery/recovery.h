@@ -5,6 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "walrus/base/clock.h"
+#include "walrus/base/random.h"
 #include "walrus/base/result.h"
 #include "walrus/env/env.h"
 #include "walrus/recovery/report.h"
@@ -23,6 +25,9 @@ struct Request {
     std::vector<std::string> inventory_files = {};
     // Decides whether to proceed.  It is called at most once, before anything is changed.
     std::function<bool(const Report&)> confirm = {};
+    // Null selects the system's clock and randomness.
+    Clock* clock = nullptr;
+    Random* random = nullptr;
 };
 
 enum class Outcome {

@@ -35,7 +35,8 @@ Result<std::uint64_t> wal_file_bytes(env::Env& env, const std::string& store) {
 
 }  // namespace
 
-Result<Survivor> Survivor::open(env::Env& env, const BrokerDirectories& directories) {
+Result<Survivor> Survivor::open(env::Env& env, const BrokerDirectories& directories, Clock* clock,
+                                Random* random) {
     auto lock =
         env.open(env::join_path(directories.main, "recovery.lock"), {.create = true, .lock = true});
     if (!lock && lock.error().code == Errc::kBusy)
@@ -67,6 +68,8 @@ Result<Survivor> Survivor::open(env::Env& env, const BrokerDirectories& director
     options.threading = wal::Threading::kInline;
     options.sort_percent = 0;
     options.env = &env;
+    options.clock = clock;
+    options.random = random;
     options = member::with_real_seams(options);
 
     if (survivor.file_.phase == MemberPhase::kMade)

@@ -16,7 +16,8 @@ namespace walrus::recovery {
 class Survivor {
 public:
     // kBusy: the broker is running.
-    static Result<Survivor> open(env::Env& env, const BrokerDirectories& directories);
+    static Result<Survivor> open(env::Env& env, const BrokerDirectories& directories, Clock* clock,
+                                 Random* random);
 
     const member::MemberFile& file() const { return file_; }
     // Opens the store of every shard as a start would, and changes no record.

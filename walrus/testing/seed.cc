@@ -9,10 +9,15 @@
 namespace walrus::testing {
 namespace {
 
+// A mistyped replay must not pass with other numbers.
+[[noreturn]] void reject_variable(const char* variable) {
+    std::fprintf(stderr, "cannot read %s='%s': a number is expected\n", variable,
+                 std::getenv(variable));
+    std::_Exit(2);
+}
+
 std::uint64_t choose() {
-    const char* given = std::getenv("WALRUS_SEED");
-    const std::uint64_t seed =
-        given != nullptr ? std::strtoull(given, nullptr, 0) : SystemRandom().next();
+    const std::uint64_t seed = test_number("WALRUS_SEED", SystemRandom().next());
     std::fprintf(stderr, "WALRUS_SEED=%" PRIu64 "\n", seed);
     return seed;
 }
@@ -30,7 +35,11 @@ bool test_switch(const char* variable) {
 
 std::uint64_t test_number(const char* variable, std::uint64_t otherwise) {
     const char* given = std::getenv(variable);
-    return given != nullptr ? std::strtoull(given, nullptr, 0) : otherwise;
+    if (given == nullptr) return otherwise;
+    char* end = nullptr;
+    const std::uint64_t number = std::strtoull(given, &end, 0);
+    if (*end != '\0') reject_variable(variable);
+    return number;
 }
 
 std::optional<std::vector<std::uint32_t>> test_numbers(const char* variable) {
@@ -40,7 +49,7 @@ std::optional<std::vector<std::uint32_t>> test_numbers(const char* variable) {
     while (*given != '\0') {
         char* end = nullptr;
         const unsigned long number = std::strtoul(given, &end, 10);
-        if (end == given) break;
+        if (end == given) reject_variable(variable);
         numbers.push_back(static_cast<std::uint32_t>(number));
         given = *end == ',' ? end + 1 : end;
     }

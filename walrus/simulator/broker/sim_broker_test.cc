@@ -276,13 +276,30 @@ TEST_F(SimBroker, TheSameSeedIsTheSameRun) {
     }
 }
 
+TEST_F(SimBroker, ARecoveryRepeatsItsTrace) {
+    const SimulationOptions options = [] {
+        SimulationOptions made{.seed = testing::test_seed(),
+                               .workloads = {WorkloadKind::kCompaction}};
+        made.ends_in_disaster = made.traces = true;
+        return made;
+    }();
+    const auto trace = [&] {
+        ::testing::internal::CaptureStdout();
+        simulate(options);
+        const std::string text = ::testing::internal::GetCapturedStdout();
+        return text.substr(text.find("operator: recover"));
+    };
+    const std::string first = trace();
+    EXPECT_EQ(trace(), first);
+}
+
 // Runs until the first failure, or for WALRUS_SIM_SEEDS seeds.
 TEST_F(SimBroker, Soak) {
     if (!test_switch("WALRUS_SIM_SOAK")) GTEST_SKIP() << "scripts/soak.sh runs this test";
     const std::uint64_t first = testing::test_seed();
     const std::uint64_t max_seeds = test_number("WALRUS_SIM_SEEDS", UINT64_MAX);
     std::uint64_t print_at_s = 30;
-    while (run_seed(first + seeds()) && seeds() < max_seeds) {
+    for (std::uint64_t seed = first; run_seed(seed) && seeds() < max_seeds; ++seed) {
         if (elapsed_s() < print_at_s) continue;
         print_progress(first);
         print_at_s += 30;

@@ -41,8 +41,12 @@ Status Disaster::recover(BrokerHost& survivor) {
     recovery::BrokerDirectories directories{survivor.config().cluster_dir()};
     for (const std::string& each : survivor.config().node_dirs())
         if (each != survivor.config().node_dir()) directories.extra.push_back(each + "/cluster");
-    const auto outcome = recovery::recover(
-        survivor.disk(), {.brokers = {directories}, .confirm = [](const auto&) { return true; }});
+    SeededRandom random(survivor.platform().clock().monotonic_ns());
+    const auto outcome =
+        recovery::recover(survivor.disk(), {.brokers = {directories},
+                                            .confirm = [](const auto&) { return true; },
+                                            .clock = &survivor.platform().clock(),
+                                            .random = &random});
     return outcome ? Status() : outcome.error();
 }
 
