@@ -123,7 +123,7 @@ Result<cluster::AddTopic> plan_creation(const Core& core, TopicSpec spec,
     WALRUS_RETURN_IF_ERROR(check_topic_name(spec.name));
     if (spec.partitions == 0 || spec.partitions > core.options.max_partitions)
         return Error{
-            Errc::kInvalidArgument,
+            spec.partitions == 0 ? Errc::kInvalidArgument : Errc::kResourceExhausted,
             fmt::format("cannot create topic '{}' with {} partitions: the number must be 1 to {}",
                         spec.name, spec.partitions, core.options.max_partitions)};
     WALRUS_RETURN_IF_ERROR(check_partition_limit(state.data(), spec.name, spec.partitions));

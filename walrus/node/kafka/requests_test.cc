@@ -361,6 +361,8 @@ TEST_F(RequestsTest, TopicsThatCannotBeAreRefusedEachForItsReason) {
     CreatableTopic topic = one("x");
     topic.num_partitions = 0;
     EXPECT_EQ(refused(topic), ErrorCode::kInvalidPartitions);
+    topic.num_partitions = 200'000;
+    EXPECT_EQ(refused(topic), ErrorCode::kPolicyViolation);
     topic = one("x");
     topic.replication_factor = 2;
     EXPECT_EQ(refused(topic), ErrorCode::kInvalidReplicationFactor);
