@@ -312,6 +312,9 @@ std::string_view advice(Errc code) {
         case Errc::kPoisoned:
             return "a write or sync has failed, and an earlier error names the file; check the "
                    "kernel log, repair the volume, then start again";
+        case Errc::kFenced:
+            return "do not start this broker again; to use its host, choose a new node_id and an "
+                   "empty data_dir";
         case Errc::kNoSpace: return "free some disk space, then start again";
         case Errc::kUnsupported:
             return "use the Walrus release that wrote the data, or the release that the other "
