@@ -11,6 +11,14 @@ namespace {
 
 constexpr std::size_t kMaxBrokers = 7;
 
+// Such a broker cannot learn of its removal, so the operator has to stop it.
+bool has_lost_all_peers(BrokerCluster& cluster, NodeId broker) {
+    BrokerHost& host = cluster.host(broker);
+    return host.is_running() && std::ranges::all_of(host.member().voters(), [&](NodeId peer) {
+               return peer == broker || cluster.host(peer).is_retired();
+           });
+}
+
 }  // namespace
 
 ClusterOperator::ClusterOperator(BrokerCluster& cluster, std::uint64_t duration_ms)
@@ -165,6 +173,8 @@ std::string ClusterOperator::finish() {
     if (staying < cluster_.replicas()) add_broker();
     if (cluster::version_state(data).held) call("version-release");
     for (const auto& [id, node] : data.nodes) {
+        if (node.state == cluster::NodeState::kRemoved && has_lost_all_peers(cluster_, id))
+            cluster_.host(id).retire();
         if (cluster_.host(id).is_retired() && node.state != cluster::NodeState::kRemoved)
             decommission(id);
         if (node.state == cluster::NodeState::kDraining && !leaving_.contains(id))
