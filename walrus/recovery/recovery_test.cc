@@ -122,7 +122,8 @@ TEST_F(RecoveryTest, ASealedSegmentKeepsThePrefixThatTheSurvivorHas) {
     ASSERT_TRUE(members_.make_cluster({1, 2, 3}));
     const TopicId id = fill("t", {1, 2, 3});
     members_.kill(3);
-    Inventory inventory = Survivor::open(disk(3), kBroker.front()).value().take_inventory().value();
+    Inventory inventory =
+        Survivor::open(disk(3), kBroker.front(), nullptr, nullptr).value().take_inventory().value();
     inventory.replicas.at({id, 1}).length = 1;
     EXPECT_EQ(make_plan({inventory}).value().report.losses,
               (std::vector<LostRange>{{"t", 0, 1, 2, true}, {"t", 0, 3, 4, false}}));
