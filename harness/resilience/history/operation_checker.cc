@@ -252,6 +252,11 @@ private:
 
 }  // namespace
 
+bool causes_disk_errors(std::string_view fault) {
+    return fault == "eio-on-sync" || fault == "corrupt" || fault == "bit-flip" ||
+           fault == "disk-full";
+}
+
 TopicFindings check_topic(std::span<const Operation> operations, const InspectedTopic& topic,
                           bool has_disk_errors) {
     return TopicCheck(operations, topic).run(has_disk_errors);
@@ -275,7 +280,7 @@ std::string lack_of_operations(std::span<const Operation> operations) {
 
 void check_operations(const History& history, HistoryVerdict& verdict) {
     const bool has_disk_errors =
-        std::ranges::count(history.faults, std::string_view("eio-on-sync"), &FaultRecord::kind) > 0;
+        std::ranges::any_of(history.faults, causes_disk_errors, &FaultRecord::kind);
     for (const InspectedTopic& topic : history.inspected_topics) {
         const TopicFindings findings = check_topic(history.operations, topic, has_disk_errors);
         for (const std::string& what : findings.lost)

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "harness/resilience/history/history_checker.h"
@@ -24,6 +25,9 @@ struct TopicFindings {
 
     bool is_safe() const { return lost.empty() && wrong.empty(); }
 };
+
+// Returns true if the fault with this name can take a log directory offline.
+bool causes_disk_errors(std::string_view fault);
 
 // Checks a topic that was inspected after the last of `operations` had returned.  Only the
 // placement is checked for a topic that no operation tried to create.  A broker moves partitions

@@ -155,11 +155,11 @@ TEST_F(OperationChecker, APartitionMayLeaveAFailedDisk) {
     History history;
     history.operations = operations;
     history.inspected_topics = {topic};
-    for (const std::string kind : {"kill", "eio-on-sync"}) {
-        history.faults.push_back({.kind = kind});
+    for (const std::string kind : {"kill", "eio-on-sync", "corrupt"}) {
+        history.faults = {{.kind = kind}};
         HistoryVerdict verdict;
         check_operations(history, verdict);
-        EXPECT_EQ(verdict.found().empty(), kind == "eio-on-sync");
+        EXPECT_EQ(verdict.found().empty(), kind != "kill");
     }
 }
 

@@ -52,8 +52,9 @@ void RandomOperator::inspect_topics(std::size_t min_brokers) {
 void RandomOperator::inspect(const std::string& name, std::size_t min_brokers,
                              std::uint64_t deadline_ns) {
     const bool with_records = std::ranges::count(context_.load_topics, name) == 0;
-    const bool has_disk_errors =
-        std::ranges::count(context_.scenario.faults, FaultKind::kEioOnSync, &FaultPlan::kind) > 0;
+    const bool has_disk_errors = std::ranges::any_of(
+        context_.scenario.faults,
+        [](const FaultPlan& fault) { return causes_disk_errors(fault_name(fault.kind)); });
     Result<InspectedTopic> topic = InspectedTopic{};
     TopicFindings findings;
     const auto is_settled = [&] {
