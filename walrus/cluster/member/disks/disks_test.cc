@@ -105,6 +105,16 @@ TEST_F(DisksTest, NewPartitionsFillBothDirectoriesAndStayThere) {
         EXPECT_EQ(members_[1].locate(topic).directory, directory);
 }
 
+TEST_F(DisksTest, EmptyPartitionsStayInTheRequestedDirectoryAfterARestart) {
+    make({1});
+    const std::vector<TopicId> topics = {create("a", single_config(), 0),
+                                         create("b", single_config(), 0),
+                                         create("c", single_config(), 0)};
+    members_.cut_power(1);
+    start(1);
+    for (const TopicId topic : topics) EXPECT_EQ(members_[1].locate(topic).directory, 0U);
+}
+
 TEST_F(DisksTest, AMovedPartitionNoLongerNeedsItsFormerDisk) {
     make({1});
     const TopicId topic = create("t", single_config(), 1);

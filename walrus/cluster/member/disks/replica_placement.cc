@@ -155,7 +155,12 @@ Status ReplicaPlacement::move(const cluster::ClusterState& state, const cluster:
         return Error{Errc::kIo,
                      fmt::format("cannot move partition {}: its {} data directory is offline",
                                  partition.name, target ? "current" : "new")};
-    if (current.directory == directory) return {};
+    if (current.directory == directory) {
+        // A new partition in the first store is not recorded yet.  If it has no replica, the next
+        // start would choose its home again.
+        if (is_recording_ && entry.stored.store == 0) ++version_;
+        return {};
+    }
     if (!is_recording_)
         return Error{Errc::kUnsupported,
                      fmt::format("cannot move partition {}: this requires cluster version 5",
@@ -226,7 +231,6 @@ std::optional<std::vector<StoredPlacement>> ReplicaPlacement::to_record() const 
     if (!is_recording_) return std::nullopt;
     std::vector<StoredPlacement> all;
     for (const auto& [id, entry] : entries_) {
-        if (entry.stored.store == 0 && entry.stored.former.empty()) continue;
         all.push_back(entry.stored);
         if (entry.finished_version != 0) drop_online_stores(all.back());
     }
