@@ -102,16 +102,16 @@ struct PastFault {
 };
 
 constexpr std::array<PastFault, 8> kPastFaults = {{
-    {Defect::kCreationDropsPartitions, "CreationDropsPartitions", "-lost", kTopicOperator, 24},
+    {Defect::kCreationDropsPartitions, "CreationDropsPartitions", "-lost", kTopicOperator, 45},
     {Defect::kRefusedCreationOverwrites, "RefusedCreationOverwrites", "topic-torn", kTopicOperator,
-     1},
-    {Defect::kAlterLeftUnfinished, "AlterLeftUnfinished", "topic-torn", kTopicOperator, 283},
+     8},
+    {Defect::kAlterLeftUnfinished, "AlterLeftUnfinished", "topic-torn", kTopicOperator, 395},
     {Defect::kVoterLeavesUnchecked, "VoterLeavesUnchecked", "no controller", kClusterOperator,
-     1205},
-    {Defect::kRemovalNeedsSpace, "RemovalNeedsSpace", "the space", kSpace, 1},
-    {Defect::kRepairIgnoresSpace, "RepairIgnoresSpace", "disk-filled", kSpace, 219},
+     1551},
+    {Defect::kRemovalNeedsSpace, "RemovalNeedsSpace", "the space", kSpace, 26},
+    {Defect::kRepairIgnoresSpace, "RepairIgnoresSpace", "disk-filled", kSpace, 409},
     {Defect::kTimeSearchUnconfirmed, "TimeSearchUnconfirmed", "lookup-missed", kFetches, 36},
-    {Defect::kFetchExceedsMaxBytes, "FetchExceedsMaxBytes", "fetch-too-large", kFetches, 1},
+    {Defect::kFetchExceedsMaxBytes, "FetchExceedsMaxBytes", "fetch-too-large", kFetches, 2},
 }};
 
 class BrokerDefect : public ::testing::TestWithParam<PastFault> {
