@@ -78,8 +78,7 @@ protected:
     bool run_seed(std::uint64_t seed) {
         const std::uint64_t loops = test_number("WALRUS_LOOPS", 0);
         SimulationOptions options = options_for_seed(seed);
-        if (const char* const wanted = std::getenv("WALRUS_SIM_ONLY");
-            wanted != nullptr && describe(options).find(wanted) == std::string::npos)
+        if (test_switch("WALRUS_SIM_SPACE") && !options.workloads.contains(WorkloadKind::kSpace))
             return true;
         if (loops != 0) options.loops = static_cast<std::uint32_t>(loops);
         if (test_switch("WALRUS_SIM_OBJECT_STORE")) {
