@@ -132,6 +132,19 @@ TEST_F(OrderingTest, AnIdempotentProducerGetsOnWithTheBatchThatWasRefused) {
     EXPECT_EQ(append(numbered(5)), ErrorCode::kNone);
 }
 
+TEST_F(OrderingTest, AGapThatARejectionCausedIsRetriableEvenOnASlowLink) {
+    append_sequences(0, 4);
+    fail_next(Errc::kBusy);
+    EXPECT_EQ(append(numbered(4)), ErrorCode::kNotEnoughReplicas);
+    broker.probe("t", 0).append_error = {};
+    for (const std::int32_t sequence : {5, 6}) {
+        advance_ms(31'000);
+        EXPECT_EQ(append(numbered(sequence)), ErrorCode::kNotEnoughReplicas);
+    }
+    EXPECT_EQ(append(numbered(6)), ErrorCode::kOutOfOrderSequenceNumber) << "4 was given up";
+    EXPECT_EQ(append(numbered(4)), ErrorCode::kNone);
+}
+
 TEST_F(OrderingTest, AnIdempotentProducerThatGivesABatchUpBeginsAnew) {
     fail_next(Errc::kNoSpace);
     EXPECT_EQ(append(numbered(4)), ErrorCode::kKafkaStorageError);

@@ -84,6 +84,15 @@ bool Resends::is_early(const Awaited& awaited, const Stamp& stamp, std::uint64_t
     return elapsed_ms(awaited.last_ms, now_ms) < kPauseMs && since_ms < kMostMs;
 }
 
+ErrorCode Resends::gap_error(const Place& place, const Stamp& stamp) {
+    const std::scoped_lock lock(mutex_);
+    const auto overdue = overdue_.extract({std::string(place.topic), place.partition});
+    if (overdue && follows(stamp, overdue.mapped().stamp)) return overdue.mapped().error;
+    const auto found = find(place);
+    if (found != awaited_.end() && follows(stamp, found->stamp)) return found->error;
+    return ErrorCode::kOutOfOrderSequenceNumber;
+}
+
 ErrorCode Resends::check(const Place& place, const Stamp& stamp, std::uint64_t arrival_ms) {
     const std::scoped_lock lock(mutex_);
     const auto found = find(place);
@@ -93,6 +102,8 @@ ErrorCode Resends::check(const Place& place, const Stamp& stamp, std::uint64_t a
         found->last_ms = std::max(found->last_ms, arrival_ms);
         return found->error;
     }
+    if (stamp.producer >= 0 && follows(stamp, found->stamp))
+        overdue_[{found->topic, found->partition}] = *found;
     awaited_.erase(found);
     is_empty_ = awaited_.empty();
     return ErrorCode::kNone;

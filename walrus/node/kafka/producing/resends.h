@@ -6,9 +6,11 @@
 
 #include <atomic>
 #include <cstdint>
+#include <map>
 #include <mutex>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "walrus/base/bytes.h"
@@ -16,8 +18,9 @@
 
 namespace walrus::node::kafka {
 
-// The loops of the partitions call refused(), check(), empty() and has_retried_for_long(), which
-// are thread-safe.  Only the connection's loop calls the other methods.
+// The loops of the partitions call refused(), check(), gap_error(), empty() and
+// has_retried_for_long(), which are thread-safe.  Only the connection's loop calls the other
+// methods.
 class Resends {
 public:
     // How an idempotent producer has numbered a batch; others do not.
@@ -39,6 +42,11 @@ public:
     void refused(const Place& place, const Stamp& stamp, ErrorCode error, std::uint64_t now_ms);
     // The answer to a batch that was sent too early; kNone: it may be taken.
     ErrorCode check(const Place& place, const Stamp& stamp, std::uint64_t arrival_ms);
+    // Returns the error for a batch that its partition has found out of sequence.  If a rejection
+    // on this connection explains the gap, the error is that of the rejection.  On
+    // OUT_OF_ORDER_SEQUENCE_NUMBER, librdkafka would start a new epoch and repeat all
+    // unacknowledged batches, even those that are stored.
+    ErrorCode gap_error(const Place& place, const Stamp& stamp);
     bool empty() const { return is_empty_; }
 
     // Notes a NOT_ENOUGH_REPLICAS response.  Returns true once for every few seconds in which the
@@ -72,9 +80,11 @@ private:
     static bool is_early(const Awaited& awaited, const Stamp& stamp, std::uint64_t now_ms);
     std::vector<Awaited>::iterator find(const Place& place);
 
-    std::mutex mutex_;  // It guards awaited_ and the times of the rejections.
+    std::mutex mutex_;  // It guards awaited_, overdue_ and the times of the rejections.
     std::atomic<bool> is_empty_ = true;
     std::vector<Awaited> awaited_;  // One for each partition; nearly always none.
+    // The batches that check() no longer waits for, although they have not been sent again.
+    std::map<std::pair<std::string, std::int32_t>, Awaited> overdue_;
     static constexpr std::uint64_t kMovingMs = 150;
     std::uint64_t moving_until_ms_ = 0;
     bool has_unnumbered_ = false;

@@ -23,6 +23,8 @@ ErrorCode produce_error(const LoopService& service, const PendingAppend& append,
                         const broker::AppendResult& result) {
     const PendingProduce& pending = *append.request;
     const ErrorCode error = append_error(result);
+    if (error == ErrorCode::kOutOfOrderSequenceNumber)
+        return pending.source->resends.gap_error(pending.place_of(append), append.stamp);
     if (error == ErrorCode::kInvalidTxnState && append.stamp.is_transactional &&
         pending.version == kVersionWithAbortableError)
         return ErrorCode::kTransactionAbortable;
