@@ -367,6 +367,10 @@ void SegmentHost::note_damage(const replica_store::ReplicaStore& store,
 // --- callers ---
 
 void SegmentHost::append(cluster::TopicId topic, cluster::Batch batch, AppendCallback done) {
+    // The caller must learn of rejections in order.  If it learned of this one first, it could
+    // submit this batch again before it knows that an earlier batch is waiting too.
+    if (node_->rejects_appends(topic))
+        return node_->append(appends_.add(std::move(done)), topic, std::move(batch));
     // While the other replicas acknowledge, the writes that wait for space must not fill the
     // memory.
     const cluster::Topic* const partition = full_stores_ > 0 ? state_.topic(topic) : nullptr;

@@ -119,6 +119,9 @@ public:
 
     // Answered by an AppendDone with `request`.
     void append(std::uint64_t request, TopicId topic, Batch batch);
+    // Returns true if the next output rejects an append to the partition with kBusy.  Until that
+    // output is taken, append() rejects the partition's later batches too.
+    bool rejects_appends(TopicId topic) const { return busy_.contains(topic); }
     // Nothing: append() has to take it.  Else the driver may store it, as durable as its class
     // says, and then calls appended() before anything else; or it forgets the plan.
     std::optional<DirectAppend> plan_direct(TopicId topic, const Batch& batch) const;

@@ -15,7 +15,7 @@ walrus_test(walrus_sim_broker_test LABEL sim
             SOURCES deposed_coordinator_test.cc sim_broker_test.cc ../sim_shrink.cc
                     scripted/raft_races_test.cc scripted/stalled_shard_test.cc
                     scripted/transaction_races_test.cc scripted/single_broker_test.cc
-                    checkers/topic_model_test.cc
+                    scripted/append_order_test.cc checkers/topic_model_test.cc
             DEPS walrus_broker_simulator ${allocator})
 
 # The same simulation with the known bugs of broker/mutants.h.  Only the sources that have one are

@@ -78,6 +78,13 @@ protected:
             brokers[i] = static_cast<broker::BrokerId>((other().id() - 1 + i) % 3 + 1);
         cluster_.create_topic(
             {kTopic, 1, replicas, {{"walrus.durability", durability}}, {brokers}});
+        catch_up();
+        return step_until(
+            [this] { return partition_ != nullptr && shard().producers(topic_id()) != nullptr; });
+    }
+
+    // Makes the shard of kTopic on other() apply the metadata that waits for it, as a request does.
+    void catch_up() {
         std::vector<net::Loop*> loops = {&other().loop()};
         for (ProcessLoop& each : other().platform().further_loops()) loops.push_back(&each);
         const broker::PartitionRoute route =
@@ -86,8 +93,6 @@ protected:
             other().broker().attach(loops, route.loop);
         owner->catch_up();
         partition_ = dynamic_cast<broker::ClusterPartition*>(owner->find(route));
-        return step_until(
-            [this] { return partition_ != nullptr && shard().producers(topic_id()) != nullptr; });
     }
 
     // These describe the partition of kTopic on other().  They require create_topic().
