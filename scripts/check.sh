@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs what is missing, and checks the rules, the release build, the tests and the
 # specification.  .ci/run adds the slow checks.
-#   check.sh [--quick | --full | --only STEP,...] [--also STEP,...] [--no-setup] [--list] [--help]
+#   check.sh [--quick | --full | --only STEP,...] [--also STEP,...] [OPTION...]
 #     --quick     the rules, and all tests with ASan and UBSan (the step dev)
 #     --full      every step below; run it before a release.  In a clean checkout, it skips the
 #                 steps that have passed at this commit on this machine.
@@ -9,6 +9,9 @@
 #     --also      these steps after the others
 #     --no-setup  install nothing, except the other systems that a step tests
 #     --list      print the steps instead of running them
+#     --slice-deadline SECONDS
+#                 stop the step slice when the whole run has lasted this long.  The slice is then
+#                 reported as stopped, and fails the run only if one of its tests has failed.
 # The default steps are layers, tidy, lint, self-tests, format, gate and spec.  CI adds these:
 #     slow          the tests that gate leaves out: the harness on real systems, released data,
 #                   the manual's remedies, exhaustive searches, benchmarks, and a long simulation
@@ -95,6 +98,7 @@ all_steps=("${steps[@]}" "${ci_steps[@]}" "${sliced_steps[@]}")
 resumes=false
 setup=true
 lists=false
+slice_deadline_s=
 while [[ $# -gt 0 ]]; do
     option=$1
     shift
@@ -114,6 +118,14 @@ while [[ $# -gt 0 ]]; do
             ;;
         --no-setup) setup=false ;;
         --list) lists=true ;;
+        --slice-deadline)
+            slice_deadline_s=${1:-}
+            if [[ ! $slice_deadline_s =~ ^[1-9][0-9]{0,8}$ ]]; then
+                echo "check.sh: $option needs a number of seconds, not '$slice_deadline_s'" >&2
+                exit 2
+            fi
+            shift
+            ;;
         --help)
             sed -n '2,/^set /{/^set /d;s/^# \?//;p}' "$script"
             exit 0
@@ -124,6 +136,10 @@ while [[ $# -gt 0 ]]; do
             ;;
     esac
 done
+stoppable_step=
+if [[ -n $slice_deadline_s && " ${steps[*]} " == *" slice "* ]]; then
+    stoppable_step=$(expand_steps slice)
+fi
 mapfile -t steps < <(expand_steps "${steps[@]}" | awk '!seen[$0]++')
 
 export PATH=$PATH:$PWD/build/tools
@@ -401,8 +417,10 @@ if ! $setup || step setup scripts/setup.sh; then
     start_preparing
     for name in "${steps[@]}"; do
         if $began_clean; then rm -f "$passed_steps/$name"; fi
+        command=(run_step "$name")
+        [[ $name != "$stoppable_step" ]] || command=(run_until "$slice_deadline_s" "${command[@]}")
         # A scenario without a verdict is no failure, but --full must try its step again.
-        if step "$name" run_step "$name" && $began_clean && is_clean &&
+        if step "$name" "${command[@]}" && $began_clean && is_clean &&
             ! grep -q '^No verdict: ' "$logs/$name.log"; then
             mkdir -p "$passed_steps" && touch "$passed_steps/$name"
         fi

@@ -161,6 +161,33 @@ class Results(InClone):
             self.assertIn("the release does not compile", output)
             self.assertRegex(output, r"(?m)^upgrade +FAILED")
 
+    def run_slice(self, test, deadline_s, code):
+        """Runs the step fuzz as CI's slice, with `test` in place of CTest."""
+        index = list(self.full()).index("fuzz") - list(self.full()).index("gray")
+        self.script("git", f'test "$1" = status || echo {index:012x}')
+        self.script("cmake", "true")
+        self.script("ctest", test)
+        return self.command("env", f"PATH={self.clone}:/usr/bin:/bin", "scripts/check.sh",
+                            "--no-setup", "--only", "slice", "--slice-deadline", str(deadline_s),
+                            code=code)
+
+    def test_a_slice_that_reaches_its_deadline_is_stopped_and_does_not_count_as_passed(self):
+        output = self.run_slice("exec tail -f /dev/null", 1, code=0)
+        self.assertRegex(output, r"(?m)^fuzz +stopped")
+        self.assertIn("scripts/check.sh --only fuzz", output)
+        self.assertEqual(list(self.home.glob(".cache/walrus/passed/*/*")), [])
+
+    def test_a_slice_that_ends_before_its_deadline_keeps_its_result(self):
+        self.assertRegex(self.run_slice("true", 600, code=0), r"(?m)^fuzz +ok")
+        self.assertEqual(len(list(self.home.glob(".cache/walrus/passed/*/fuzz"))), 1)
+        self.assertRegex(self.run_slice("false", 600, code=1), r"(?m)^fuzz +FAILED")
+
+    def test_a_failure_before_the_deadline_fails_a_stopped_slice(self):
+        # The step is stopped as soon as it has printed its failure.
+        self.script("sleep", "until grep -qs Failed build/check/fuzz.log; do :; done")
+        output = self.run_slice("echo 'Test #1: a ***Failed'; exec tail -f /dev/null", 1, code=1)
+        self.assertRegex(output, r"(?m)^fuzz +FAILED")
+
     def suite(self, rows, harness_code, *options, code):
         self.script("harness", f"printf '{rows}'; exit {harness_code}")
         return self.command("scripts/checks/suite.py", "./harness", "s.toml", "--out=out", *options,

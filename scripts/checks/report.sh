@@ -46,6 +46,39 @@ failures_in() {
         tail -n 12
 }
 
+# run_until SECONDS COMMAND...: runs the command of a step, and stops all its processes once this
+# script has run for that long.  It then sets step_stopped.
+run_until() {
+    local job code=0 waited_s=0
+    echo 0 0 >"$logs/counts"
+    set -m
+    (
+        trap 'echo "$step_build_s $step_skipped" >"$logs/counts"' EXIT
+        "${@:2}"
+    ) </dev/null &
+    job=$!
+    set +m
+    # The job has its own process group, so Ctrl-C does not reach it.
+    trap 'kill -- "-$job"; exit 130' INT TERM HUP
+    while sleep 0.2 && ((SECONDS < $1)) && kill -0 "$job" 2>/dev/null; do :; done
+    if kill -- "-$job" 2>/dev/null && ((SECONDS >= $1)); then
+        step_stopped=true
+        # The harness needs a moment to remove its mounts and network namespaces.
+        while ((waited_s++ < 20)) && pgrep -g "$job" -r D,R,S,T >/dev/null; do sleep 1; done
+        kill -KILL -- "-$job" 2>/dev/null
+    fi
+    wait "$job" || code=$?
+    trap - INT TERM HUP
+    read -r step_build_s step_skipped <"$logs/counts"
+    return "$code"
+}
+
+# Succeeds if the log of a stopped step shows a failure, although it lacks the closing summary.
+shows_failure() {
+    grep -qE -e '\*\*\*(Failed|Exception|Timeout|Not Run)|^FAILED|^(ERROR|FAIL): ' \
+        -e ': safety violation$' "$1"
+}
+
 # step NAME COMMAND...: runs it into its log, shows the log when it fails, and goes on.
 step() {
     local name=$1 begin=$SECONDS result=ok
@@ -56,12 +89,18 @@ step() {
     step_passed=0
     step_failed=0
     step_skipped=0
+    step_stopped=false
     printf -- '-- %-15s (at %d s)\n' "$name" "$SECONDS"
     rm -f "build/$name/junit.xml"
     show_progress "$log" &
     local reporter=$!
     "$@" >"$log" 2>&1 || result=FAILED
     kill "$reporter" 2>/dev/null || true
+    if $step_stopped && [[ $result == FAILED ]] && ! shows_failure "$log"; then
+        result=stopped
+        remarks+=("$name: stopped at the deadline ($(progress_of "$log")), so it has no result."
+            "$name: To finish it: WALRUS_SEED=${WALRUS_SEED:-1} scripts/check.sh --only $name")
+    fi
     if [[ -t 1 ]]; then printf '\r\033[K'; fi
     if [[ $result == FAILED ]]; then
         # Without the lines that say what went well.
@@ -75,13 +114,16 @@ step() {
     mapfile -t -O "${#remarks[@]}" remarks \
         < <(sed -nE "s/^(Repeating|No verdict:) /$name: &/p" "$log")
     count_tests "$name" "$log"
-    [[ $result == ok || $step_failed -gt 0 ]] || step_failed=1
+    [[ $result != FAILED || $step_failed -gt 0 ]] || step_failed=1
     passed=$((passed + step_passed))
     failed=$((failed + step_failed))
     cpu_s=$(($(cpu_seconds $$) - cpu_s + $(cat "$prepared/$name" 2>/dev/null || echo 0)))
     total_cpu_s=$((total_cpu_s + cpu_s))
     add_row "$name" "$result" "$step_build_s" $((SECONDS - begin - step_build_s)) "$cpu_s" \
         "$step_passed" "$step_failed" "$step_skipped"
+    # A run that is killed prints no table.
+    printf '   %s: %d s of building, %d s of testing, %d s of CPU time\n' "$result" \
+        "$step_build_s" $((SECONDS - begin - step_build_s)) "$cpu_s"
     [[ $result == ok ]]
 }
 
