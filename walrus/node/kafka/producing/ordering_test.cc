@@ -145,6 +145,40 @@ TEST_F(OrderingTest, AGapThatARejectionCausedIsRetriableEvenOnASlowLink) {
     EXPECT_EQ(append(numbered(4)), ErrorCode::kNone);
 }
 
+// A leader reports a gap only after its followers have confirmed it, which is slow on a full link.
+TEST_F(OrderingTest, AGapStaysRetriableIfALaterBatchIsRejectedBeforeItsResult) {
+    append_sequences(0, 4);
+    fail_next(Errc::kBusy);
+    EXPECT_EQ(append(numbered(4)), ErrorCode::kNotEnoughReplicas);
+    PartitionProbe& probe = broker.probe("t", 0);
+    probe.append_error = {};
+    probe.hold_appends = true;
+    advance_ms(31'000);
+    const std::uint64_t first = ask(7, produce_request("t", 0, numbered(5)));
+    const std::uint64_t second = ask(7, produce_request("t", 0, numbered(6)));
+    advance_ms(100);
+    ASSERT_EQ(probe.held.size(), 2U);
+
+    probe.held.front()();
+    EXPECT_EQ(append(numbered(7)), ErrorCode::kNotEnoughReplicas);
+    probe.held.back()();
+    probe.held.clear();
+    for (const std::uint64_t request : {first, second})
+        EXPECT_EQ(reply<ProduceResponse>(7, request).topics.at(0).partitions.at(0).error,
+                  ErrorCode::kNotEnoughReplicas);
+}
+
+TEST_F(OrderingTest, ARejectionDoesNotExcuseAGapOnceItsSuccessorIsStored) {
+    append_sequences(0, 4);
+    fail_next(Errc::kNotLeader);
+    EXPECT_EQ(append(numbered(4)), ErrorCode::kNotLeaderOrFollower);
+    broker.probe("t", 0).append_error = {};
+    append_sequences(4, 5);
+    advance_ms(31'000);
+    EXPECT_EQ(append(numbered(5)), ErrorCode::kNone);
+    EXPECT_EQ(append(numbered(9)), ErrorCode::kOutOfOrderSequenceNumber);
+}
+
 TEST_F(OrderingTest, AnIdempotentProducerThatGivesABatchUpBeginsAnew) {
     fail_next(Errc::kNoSpace);
     EXPECT_EQ(append(numbered(4)), ErrorCode::kKafkaStorageError);

@@ -24,8 +24,12 @@ std::uint64_t elapsed_ms(std::uint64_t from_ms, std::uint64_t now_ms) {
     return now_ms - std::min(from_ms, now_ms);
 }
 
+bool have_same_producer(const Resends::Stamp& stamp, const Resends::Stamp& other) {
+    return stamp.producer == other.producer && stamp.epoch == other.epoch;
+}
+
 bool follows(const Resends::Stamp& stamp, const Resends::Stamp& other) {
-    if (stamp.producer != other.producer || stamp.epoch != other.epoch) return false;
+    if (stamp.producer < 0 || !have_same_producer(stamp, other)) return false;
     const std::uint32_t ahead =
         (static_cast<std::uint32_t>(stamp.sequence) - static_cast<std::uint32_t>(other.sequence)) &
         kSequenceMask;
@@ -41,10 +45,13 @@ Resends::Stamp Resends::stamp_of(Bytes batch) {
             view->is_transactional()};
 }
 
-std::vector<Resends::Awaited>::iterator Resends::find(const Place& place) {
-    return std::ranges::find_if(awaited_, [&](const Awaited& awaited) {
-        return awaited.partition == place.partition && awaited.topic == place.topic;
-    });
+Resends::AwaitedMap::iterator Resends::find(const Place& place) {
+    return awaited_.find(std::tuple(place.partition, place.topic));
+}
+
+void Resends::erase(AwaitedMap::iterator entry) {
+    awaited_.erase(entry);
+    is_empty_ = awaited_.empty();
 }
 
 void Resends::refused(const Place& place, const Stamp& stamp, ErrorCode error,
@@ -52,14 +59,18 @@ void Resends::refused(const Place& place, const Stamp& stamp, ErrorCode error,
     if (!is_sent_again(error)) return;
     const std::scoped_lock lock(mutex_);
     is_empty_ = false;
-    auto found = find(place);
-    if (found == awaited_.end()) {
-        awaited_.push_back({std::string(place.topic), place.partition, stamp});
-        found = awaited_.end() - 1;
-    }
-    found->stamp = stamp;
-    found->error = error;
-    found->refused_ms = found->last_ms = now_ms;
+    Awaited& awaited = awaited_[{place.partition, std::string(place.topic)}];
+    if (!have_same_producer(stamp, awaited.first)) awaited.first = awaited.last = stamp;
+    if (follows(awaited.first, stamp)) awaited.first = stamp;
+    if (follows(stamp, awaited.last)) awaited.last = stamp;
+    awaited.error = error;
+    awaited.refused_ms = awaited.last_ms = now_ms;
+}
+
+void Resends::stored(const Place& place, const Stamp& stamp) {
+    const std::scoped_lock lock(mutex_);
+    const auto found = find(place);
+    if (found != awaited_.end() && follows(stamp, found->second.last)) erase(found);
 }
 
 bool Resends::has_retried_for_long(std::uint64_t now_ms) {
@@ -78,7 +89,7 @@ bool Resends::is_early(const Awaited& awaited, const Stamp& stamp, std::uint64_t
     if (stamp.producer >= 0) {
         // Who was sent to another leader has given it the missing one, and may come back.
         const bool went_elsewhere = awaited.error == ErrorCode::kNotLeaderOrFollower;
-        return follows(stamp, awaited.stamp) &&
+        return follows(stamp, awaited.last) &&
                since_ms < (went_elsewhere ? kMostMs : kMostNumberedMs);
     }
     return elapsed_ms(awaited.last_ms, now_ms) < kPauseMs && since_ms < kMostMs;
@@ -86,10 +97,8 @@ bool Resends::is_early(const Awaited& awaited, const Stamp& stamp, std::uint64_t
 
 ErrorCode Resends::gap_error(const Place& place, const Stamp& stamp) {
     const std::scoped_lock lock(mutex_);
-    const auto overdue = overdue_.extract({std::string(place.topic), place.partition});
-    if (overdue && follows(stamp, overdue.mapped().stamp)) return overdue.mapped().error;
     const auto found = find(place);
-    if (found != awaited_.end() && follows(stamp, found->stamp)) return found->error;
+    if (found != awaited_.end() && follows(stamp, found->second.first)) return found->second.error;
     return ErrorCode::kOutOfOrderSequenceNumber;
 }
 
@@ -97,15 +106,15 @@ ErrorCode Resends::check(const Place& place, const Stamp& stamp, std::uint64_t a
     const std::scoped_lock lock(mutex_);
     const auto found = find(place);
     if (found == awaited_.end()) return ErrorCode::kNone;
-    if (is_early(*found, stamp, arrival_ms)) {
-        found->stamp = stamp;
-        found->last_ms = std::max(found->last_ms, arrival_ms);
-        return found->error;
+    Awaited& awaited = found->second;
+    if (is_early(awaited, stamp, arrival_ms)) {
+        awaited.last = stamp;
+        awaited.last_ms = std::max(awaited.last_ms, arrival_ms);
+        return awaited.error;
     }
-    if (stamp.producer >= 0 && follows(stamp, found->stamp))
-        overdue_[{found->topic, found->partition}] = *found;
-    awaited_.erase(found);
-    is_empty_ = awaited_.empty();
+    // A late successor goes to its partition, whose result decides between stored() and
+    // gap_error().
+    if (!follows(stamp, awaited.last)) erase(found);
     return ErrorCode::kNone;
 }
 

@@ -10,15 +10,14 @@
 #include <mutex>
 #include <string>
 #include <string_view>
-#include <utility>
-#include <vector>
+#include <tuple>
 
 #include "walrus/base/bytes.h"
 #include "walrus/node/kafka/errors.h"
 
 namespace walrus::node::kafka {
 
-// The loops of the partitions call refused(), check(), gap_error(), empty() and
+// The loops of the partitions call refused(), stored(), check(), gap_error(), empty() and
 // has_retried_for_long(), which are thread-safe.  Only the connection's loop calls the other
 // methods.
 class Resends {
@@ -40,6 +39,8 @@ public:
 
     // The batch was answered with `error`.
     void refused(const Place& place, const Stamp& stamp, ErrorCode error, std::uint64_t now_ms);
+    // Notes that the partition has the batch, and therefore all earlier batches of its producer.
+    void stored(const Place& place, const Stamp& stamp);
     // The answer to a batch that was sent too early; kNone: it may be taken.
     ErrorCode check(const Place& place, const Stamp& stamp, std::uint64_t arrival_ms);
     // Returns the error for a batch that its partition has found out of sequence.  If a rejection
@@ -67,24 +68,24 @@ public:
     }
 
 private:
+    // The batches of one partition that were rejected since the client last began to retry.  The
+    // rejections can occur in any order.
     struct Awaited {
-        std::string topic;
-        std::int32_t partition = 0;
-        // Of the batch that was refused last.  What does not follow it comes a second time, so
-        // its sender has heard; what he leaves out then, another leader has taken.
-        Stamp stamp;
+        Stamp first;  // This is the lowest sequence.  A gap after it is not the client's fault.
+        Stamp last;   // This is the highest sequence.  A batch that does not follow it is a retry.
         ErrorCode error = ErrorCode::kNone;
         std::uint64_t refused_ms = 0;
         std::uint64_t last_ms = 0;  // When a batch for the partition was refused here or there.
     };
-    static bool is_early(const Awaited& awaited, const Stamp& stamp, std::uint64_t now_ms);
-    std::vector<Awaited>::iterator find(const Place& place);
+    using AwaitedMap = std::map<std::tuple<std::int32_t, std::string>, Awaited, std::less<>>;
 
-    std::mutex mutex_;  // It guards awaited_, overdue_ and the times of the rejections.
+    static bool is_early(const Awaited& awaited, const Stamp& stamp, std::uint64_t now_ms);
+    AwaitedMap::iterator find(const Place& place);
+    void erase(AwaitedMap::iterator entry);
+
+    std::mutex mutex_;  // It guards awaited_ and the times of the rejections.
     std::atomic<bool> is_empty_ = true;
-    std::vector<Awaited> awaited_;  // One for each partition; nearly always none.
-    // The batches that check() no longer waits for, although they have not been sent again.
-    std::map<std::pair<std::string, std::int32_t>, Awaited> overdue_;
+    AwaitedMap awaited_;  // It is nearly always empty.
     static constexpr std::uint64_t kMovingMs = 150;
     std::uint64_t moving_until_ms_ = 0;
     bool has_unnumbered_ = false;

@@ -92,6 +92,8 @@ void Produces::on_stored(void* context, const broker::AppendResult& result) {
     if (const ErrorCode error = produce_error(service, append, result); error == ErrorCode::kNone) {
         outcome.base_offset = static_cast<std::int64_t>(result.base_offset.value);
         outcome.log_append_time_ms = result.append_time_ms;
+        if (Resends& resends = append.request->source->resends; !resends.empty())
+            resends.stored(append.request->place_of(append), append.stamp);
     } else {
         note_rejection(append, error, service.loop.now_ms());
         const char* const reason = error == ErrorCode::kInvalidTimestamp
