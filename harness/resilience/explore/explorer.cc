@@ -53,6 +53,12 @@ struct FaultChoice {
     bool may_add_disk = false;  // Runs may give each broker a second disk, to move replicas to.
 };
 
+// A scenario without faults, to which runs add their schedules.
+struct BaseScenario {
+    std::string text;
+    LoadShape load;
+};
+
 bool needs_proxy(FaultKind kind) {
     return kind == FaultKind::kSlow || kind == FaultKind::kDelayConnection;
 }
@@ -163,14 +169,14 @@ std::vector<std::string_view> fault_names(const std::vector<FaultKind>& kinds) {
 class Explorer {
 public:
     Explorer(const ResilienceScenario& scenario, FaultChoice choice,
-             std::vector<std::string> base_texts, const ExploreOptions& limits,
+             std::vector<BaseScenario> bases, const ExploreOptions& limits,
              const Registry& registry, const RunOptions& options, const Terminal& terminal)
         : scenario_(scenario),
           unavailable_(std::move(choice.unavailable)),
           untried_(std::move(choice.kinds)),
           operator_plan_(std::move(choice.operator_plan)),
           may_add_disk_(choice.may_add_disk),
-          base_texts_(std::move(base_texts)),
+          bases_(std::move(bases)),
           limits_(limits),
           registry_(registry),
           options_(options),
@@ -180,8 +186,9 @@ public:
     Status search(ScheduleDrawer& drawer, std::uint64_t end_ns) {
         while (!failure_ && runs_ < limits_.max_runs && noted_signal() == 0 &&
                (runs_ == 0 || clock_.monotonic_ns() < end_ns)) {
-            auto trial = run(drawer.next(), (limits_.seed + runs_) & INT64_MAX,
-                             fmt::format("run-{}", runs_ + 1));
+            const std::uint64_t seed = (limits_.seed + runs_) & INT64_MAX;
+            auto trial =
+                run(drawer.next(base_of(seed).load), seed, fmt::format("run-{}", runs_ + 1));
             if (noted_signal() != 0) break;
             if (!trial) return std::move(trial).error();
             ++runs_;
@@ -268,6 +275,10 @@ public:
 private:
     std::string failure_path() const { return options_.bundle_directory + "/failure.toml"; }
 
+    const BaseScenario& base_of(std::uint64_t seed) const {
+        return bases_[(seed - limits_.seed) % bases_.size()];
+    }
+
     std::string scenario_text(const FaultSchedule& schedule, std::uint64_t seed) const {
         const auto has = [&](const auto& predicate) {
             return std::ranges::any_of(schedule, predicate, &DrawnFault::kind);
@@ -277,7 +288,7 @@ private:
         const bool adds_disk = scenario_.disk_bytes == 0 &&
                                has([](FaultKind kind) { return kind == FaultKind::kDiskFull; });
         const std::uint64_t run_index = seed - limits_.seed;
-        const std::string& base = base_texts_[run_index % base_texts_.size()];
+        const std::string& base = base_of(seed).text;
         // Pairs of runs alternate, so that each base text is used with one disk and with two.
         const bool has_two_disks = may_add_disk_ && run_index % 4 < 2 &&
                                    ("\n" + base).find("\ndisks = ") == std::string::npos;
@@ -367,7 +378,7 @@ private:
     std::vector<FaultKind> untried_;  // The kinds that no schedule has had yet.
     OperatorPlan operator_plan_;      // Shrinking clears it if the failure needs no operator.
     const bool may_add_disk_;
-    const std::vector<std::string> base_texts_;  // The runs use them in turn.
+    const std::vector<BaseScenario> bases_;  // The runs use them in turn.
     const ExploreOptions& limits_;
     const Registry& registry_;
     const RunOptions& options_;
@@ -406,20 +417,24 @@ ExitCode fail_to_explore(const Error& error, ExitCode code) {
 }
 
 // Returns the scenario without faults, and a variant with mixed record sizes if its size is fixed.
-Result<std::vector<std::string>> base_scenarios(ProofTask task, const SystemSpec& system,
-                                                std::uint64_t max_record_bytes) {
+Result<std::vector<BaseScenario>> base_scenarios(ProofTask task, const SystemSpec& system,
+                                                 std::uint64_t max_record_bytes) {
     constexpr std::uint64_t kMaxMixedBytesPerS = 2'000'000;
     const auto plain = scenario_without_faults(task, system);
     if (!plain) return plain.error();
     const ResilienceLoad& load = task.scenario.load;
     const std::uint64_t max_bytes =
         std::min(max_record_bytes, 2 * kMaxMixedBytesPerS / load.rate_per_s);
+    std::vector<BaseScenario> bases = {{*plain, load_shape(task.scenario, system)}};
     // Larger records could fill a disk of a given size.
     if (load.payload_bytes_max > 0 || !load.stream.payload_file.empty() ||
         max_bytes <= load.payload_bytes || task.scenario.disk_bytes > 0)
-        return std::vector{*plain};
+        return bases;
     task.overrides.push_back(fmt::format("load.payload_bytes_max={}", max_bytes));
-    return std::vector{*plain, scenario_without_faults(task, system).value_or(*plain)};
+    task.scenario.load.payload_bytes_max = max_bytes;
+    if (const auto mixed = scenario_without_faults(task, system))
+        bases.push_back({*mixed, load_shape(task.scenario, system)});
+    return bases;
 }
 
 // Checks the crash points.  The result goes into `document`, or is printed if the output is text.
@@ -509,8 +524,8 @@ ExitCode explore_faults(const ProofTask& task, const ExploreOptions& limits,
     if (!system) return fail_to_explore(system.error(), ExitCode::kUsage);
     auto choice = kinds_to_draw(task.scenario, *system, limits);
     if (!choice) return fail_to_explore(choice.error(), ExitCode::kUsage);
-    const auto texts = base_scenarios(task, *system, limits.max_record_bytes);
-    if (!texts) return fail_to_explore(texts.error(), ExitCode::kUsage);
+    const auto bases = base_scenarios(task, *system, limits.max_record_bytes);
+    if (!bases) return fail_to_explore(bases.error(), ExitCode::kUsage);
     const auto driver = registry.find(system->driver);
     if (!driver) return fail_to_explore(driver.error(), ExitCode::kSetupFailed);
     const bool has_schedules = limits.only != "crash-points" && limits.replay.empty() &&
@@ -526,14 +541,13 @@ ExitCode explore_faults(const ProofTask& task, const ExploreOptions& limits,
     ExitCode code = ExitCode::kOk;
     if (limits.only != "schedules")
         code = explore_crash_points(
-            {task.scenario, *system, texts->front(), limits, options, terminal}, has_schedules,
+            {task.scenario, *system, bases->front().text, limits, options, terminal}, has_schedules,
             document);
     if (code == ExitCode::kUsage || code == ExitCode::kSetupFailed) return code;
     if (has_schedules && (code == ExitCode::kOk || code == ExitCode::kInconclusive)) {
         announce_schedules(*choice, *system, limits, terminal);
-        ScheduleDrawer drawer(choice->kinds, nodes_of(*system), limits.seed,
-                              load_shape(task.scenario, *system));
-        Explorer explorer(task.scenario, std::move(*choice), *texts, limits, registry, options,
+        ScheduleDrawer drawer(choice->kinds, nodes_of(*system), limits.seed);
+        Explorer explorer(task.scenario, std::move(*choice), *bases, limits, registry, options,
                           terminal);
         Status done = explorer.search(drawer, end_ns);
         if (done) done = explorer.shrink();

@@ -36,7 +36,8 @@ std::vector<FaultKind> survivable_faults(Durability durability, std::uint32_t no
     return kinds;
 }
 
-FaultSchedule ScheduleDrawer::next() {
+FaultSchedule ScheduleDrawer::next(const LoadShape& load) {
+    load_ = load;
     std::vector chosen = {next_kind(), next_kind()};
     // A second permanent fault could destroy a quorum, so it waits for the next schedule.
     if (std::ranges::all_of(chosen, is_permanent)) {

@@ -40,11 +40,11 @@ struct LoadShape {
 class ScheduleDrawer {
 public:
     // `kinds` must not be empty.
-    ScheduleDrawer(std::vector<FaultKind> kinds, std::uint32_t nodes, std::uint64_t seed,
-                   LoadShape load = {})
-        : kinds_(std::move(kinds)), nodes_(nodes), load_(load), random_(seed) {}
+    ScheduleDrawer(std::vector<FaultKind> kinds, std::uint32_t nodes, std::uint64_t seed)
+        : kinds_(std::move(kinds)), nodes_(nodes), random_(seed) {}
 
-    FaultSchedule next();
+    // Draws the schedule of a run that has this load.
+    FaultSchedule next(const LoadShape& load = {});
 
 private:
     FaultKind next_kind();
@@ -57,7 +57,7 @@ private:
 
     const std::vector<FaultKind> kinds_;
     const std::uint32_t nodes_;
-    const LoadShape load_;
+    LoadShape load_;  // This is the load of the schedule that is being drawn.
     SeededRandom random_;
     std::vector<FaultKind> unused_;
 };

@@ -44,6 +44,24 @@ TEST(FaultSchedule, ASeedAlwaysGivesTheSameValidSchedulesAndTheyCoverEveryKindEa
     }
 }
 
+TEST(FaultSchedule, ALastingCapCarriesTheLoadOfItsOwnRun) {
+    ScheduleDrawer drawer({FaultKind::kLoadBurst, FaultKind::kThrottleLink}, 3,
+                          testing::test_seed());
+    std::set<std::uint64_t> capped_loads;
+    for (int run = 0; run < 100; ++run) {
+        const std::uint64_t load = run % 2 == 0 ? 40'000 : 2'000'000;
+        for (const DrawnFault& fault : drawer.next({.bytes_per_s = load})) {
+            if (!fault.lasts) continue;
+            const std::uint64_t cap =
+                std::stoull(fault.extra_keys.substr(fault.extra_keys.find('=') + 1));
+            EXPECT_GT(cap, 2 * load);
+            EXPECT_LT(cap, 12 * load);
+            capped_loads.insert(load);
+        }
+    }
+    EXPECT_EQ(capped_loads.size(), 2U);
+}
+
 TEST(FaultSchedule, ShrinkingKeepsExactlyTheFaultsThatTheFailureNeeds) {
     const std::uint64_t seed = testing::test_seed();
     SeededRandom random(seed);
