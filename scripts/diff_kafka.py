@@ -25,7 +25,7 @@ EPILOG = """examples:
   scripts/diff_kafka.py ./walrusd --brokers 1 --theme transactions --seed 7
   scripts/diff_kafka.py ./walrusd --replay build/differential/run-x/difference-1.json
 
-The exit code is 0 if differences.md lists every difference, 1 if it does not, and 2 if the test
+The exit code is 0 if the manual lists every difference, 1 if it does not, and 2 if the test
 could not run.  See scripts/differential/README.md."""
 
 

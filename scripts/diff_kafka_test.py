@@ -9,7 +9,14 @@ from differential.compare import END, Allowed, Exchange, compare
 from differential.shrink import shrink
 from differential.symbols import Symbols
 
-DIFFERENCES = Path(__file__).resolve().parents[1] / "walrus/docs/kafka/differences.md"
+MANUAL = Path(__file__).resolve().parents[1] / "walrus/docs"
+
+
+def documented_differences():
+    """Returns the headings of the main differences, and the first cells of the other ones."""
+    main = (MANUAL / "kafka/differences.md").read_text()
+    others = (MANUAL / "reference/differences.md").read_text()
+    return set(re.findall(r"(?m)^### (.+)", main)), set(re.findall(r"(?m)^\| (.+?) \|", others))
 
 
 def trace(api, *responses, outcome="finished"):
@@ -25,9 +32,13 @@ def listed_epoch(epochs_by_period, epoch):
 
 
 class DifferentialTest(unittest.TestCase):
-    def test_every_allowed_difference_has_a_row_in_the_manual(self):
-        rows = set(re.findall(r"(?m)^\| (.+?) \|", DIFFERENCES.read_text()))
-        self.assertEqual({rule.row for rule in ALLOWED} - rows, set())
+    def test_every_allowed_difference_is_in_the_manual(self):
+        main, others = documented_differences()
+        self.assertEqual({rule.row for rule in ALLOWED} - main - others, set())
+
+    def test_no_difference_is_on_both_pages(self):
+        main, others = documented_differences()
+        self.assertEqual(main & others, set())
 
     def test_a_rule_hides_only_its_own_fields_and_values(self):
         rule = Allowed("row", r"Fetch\.A", lambda found: found.walrus == 2)

@@ -1,6 +1,9 @@
-"""The deliberate differences.  Each rule names its row in walrus/docs/kafka/differences.md.
+"""The deliberate differences.  Each rule names its entry in the manual.
 
-Keep a rule as narrow as its row, because it hides every difference that it matches.
+An entry is a row of walrus/docs/reference/differences.md or a heading of
+walrus/docs/kafka/differences.md.
+
+Keep a rule as narrow as its entry, because it hides every difference that it matches.
 """
 
 import re
@@ -88,7 +91,7 @@ ALLOWED = [
     Allowed("DescribeLogDirs", r"DescribeLogDirs\..*\.PartitionSize"),
 
     # Topics and configs
-    Allowed("The default `min.insync.replicas` is", CONFIGS + r"\.(Value|ConfigSource)",
+    Allowed("min.insync.replicas", CONFIGS + r"\.(Value|ConfigSource)",
             lambda d: "[min.insync.replicas]" in d.path and d.structs[0]["ConfigSource"] != 1
             and d.structs[1]["ConfigSource"] != 1),
     Allowed("Default replication factor", r"CreateTopics\.Topics\.ReplicationFactor",
@@ -134,8 +137,8 @@ ALLOWED = [
 
     # Consumer groups and transactions
     Allowed("Coordinator", r"FindCoordinator\.(Coordinators\.)?(NodeId|Port)"),
-    Allowed("Coordinator", r".*\.CoordinatorEpoch", lambda d: d.walrus in (-1, bytes(4))),
-    Allowed("Internal topics", r"DescribeTransactions\.TransactionStates\.Topics",
+    Allowed("Coordinator epoch", r".*\.CoordinatorEpoch", lambda d: d.walrus in (-1, bytes(4))),
+    Allowed("DescribeTransactions", r"DescribeTransactions\.TransactionStates\.Topics",
             lambda d: d.path.endswith("[__consumer_offsets]")),
     Allowed("Group configs", CONFIGS, lambda d: asked(d, "ResourceType") == 32
             and not re.search(r"\[consumer.(heartbeat|session)", d.path)),

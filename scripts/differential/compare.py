@@ -50,7 +50,7 @@ class Difference(NamedTuple):
 
 
 class Allowed(NamedTuple):
-    """A deliberate difference.  `row` is the first cell of its row in differences.md.
+    """A deliberate difference.  `row` is its heading or its first cell in a differences.md.
 
     `fields` is a pattern for Difference.field.  `ends_case` says whether the clusters are in
     different states afterwards, in which case the later requests are neither compared nor counted.

@@ -106,7 +106,7 @@ class Search:
 
     def text(self) -> str:
         lines = ["Allowed differences, and the cases that they ended early:",
-                 "  FIELDS  CASES  ROW OF differences.md"]
+                 "  FIELDS  CASES  NAME IN THE MANUAL"]
         lines += [f"{count:8} {self.ended[row]:6}  {row}"
                   for row, count in self.allowed.most_common()]
         for _, finding in sorted(self.findings.items()):
