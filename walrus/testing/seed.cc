@@ -3,6 +3,7 @@
 #include <cinttypes>
 #include <cstdio>
 #include <cstdlib>
+#include <cstring>
 
 #include "walrus/base/random.h"
 
@@ -29,8 +30,10 @@ std::uint64_t test_seed() {
     return seed;
 }
 
+// A variable with the value 0 counts as not set.
 bool test_switch(const char* variable) {
-    return std::getenv(variable) != nullptr;
+    const char* given = std::getenv(variable);
+    return given != nullptr && std::strcmp(given, "0") != 0;
 }
 
 std::uint64_t test_number(const char* variable, std::uint64_t otherwise) {
@@ -38,7 +41,7 @@ std::uint64_t test_number(const char* variable, std::uint64_t otherwise) {
     if (given == nullptr) return otherwise;
     char* end = nullptr;
     const std::uint64_t number = std::strtoull(given, &end, 0);
-    if (*end != '\0') reject_variable(variable);
+    if (*end != '\0' || *given == '-') reject_variable(variable);
     return number;
 }
 
