@@ -32,6 +32,7 @@ enum class Mutant : std::uint8_t {
     kShareStateForgetsRuns,            // Only the start offset of a share group is stored.
     kShareAckBeforeWrite,              // An acknowledgement is confirmed before it is stored.
     kShareLeaderUnconfirmed,           // A deposed leader delivers records to a share group.
+    kOvertakesForwarded,  // A returning leader stores batches before those that it has forwarded.
     kCount,
 };
 

@@ -8,6 +8,7 @@
 #include "walrus/base/crc32c.h"
 #include "walrus/base/defect.h"
 #include "walrus/broker/call_codec.h"
+#include "walrus/broker/mutants.h"
 #include "walrus/broker/outcomes.h"
 #include "walrus/broker/partition/partition.h"
 #include "walrus/broker/partition/replica_status.h"
@@ -164,7 +165,15 @@ void PartitionAppender::pass_on(const cluster::Topic* found, Append&& append) {
         return;
     }
     if (found != nullptr && needs_addition(append)) return await_addition(std::move(append));
+    // Without sequence numbers, nothing else keeps this batch from being stored after a later one.
+    if (append.batch.producer.id == 0 && append.number < stored_elsewhere_) {
+        reached<"a forwarded append is overtaken">();
+        return answer(append, append_result({.outcome = cluster::AppendOutcome::kNotLeader}));
+    }
     const Status status = partition_.usable(found);
+    // The leadership has returned, so the previous leader may still send earlier appends back.
+    if (status && forwarding_ > 0 && !mutant_on(Mutant::kOvertakesForwarded))
+        return hold_back(std::move(append));
     if (status) return submit(*found, std::move(append));
     const bool elsewhere = status.error().code == Errc::kNotLeader;
     // The next leader would not know that this batch cannot be the first of its transaction.
@@ -179,9 +188,10 @@ void PartitionAppender::pass_on(const cluster::Topic* found, Append&& append) {
     const Status enough = leader == cluster::kNobody ? check_min_in_sync(core_, *found) : Status();
     if (!enough) return answer(append, {.outcome = AppendOutcome::kFailed, .status = enough});
     // Only one append is forwarded until the new leader has accepted one, so none overtakes
-    // another.
-    const bool wait = leader == cluster::kNobody || (forwarding_ > 0 && forward_works_ != leader);
-    if (wait) return hold_back(std::move(append));
+    // another.  An append that was sent back also waits for the later ones that are in flight.
+    const bool may_pipeline = forward_works_ == leader && append.number > last_forwarded_;
+    if (leader == cluster::kNobody || (forwarding_ > 0 && !may_pipeline))
+        return hold_back(std::move(append));
     forward(leader, std::move(append));
 }
 
@@ -427,6 +437,7 @@ void PartitionAppender::forward(cluster::NodeId leader, Append&& append) {
     reached<"a former leader forwards an append">();
     std::string call = encode_call(AppendCall{partition_.place().topic, append.batch});
     append.sent_to = leader;
+    last_forwarded_ = append.number;
     core_.room.add(append.batch.data.size());
     const std::uint64_t ticket = in_flight_.add(std::move(append));
     ++forwarding_;
@@ -496,6 +507,8 @@ void PartitionAppender::on_forwarded(std::uint64_t ticket, const AppendResult& r
     --forwarding_;
     const bool taken = result.outcome != AppendOutcome::kFailed;
     forward_works_ = taken ? append.sent_to : cluster::kNobody;
+    if (result.outcome == AppendOutcome::kAppended)
+        stored_elsewhere_ = std::max(stored_elsewhere_, append.number);
     append.sent_to = cluster::kNobody;
     // The other broker is not the leader, or does not know it yet.  It has appended nothing.
     const bool elsewhere = result.outcome == AppendOutcome::kFailed && !result.status &&

@@ -126,6 +126,8 @@ private:
     std::size_t forwarding_ = 0;  // Counts the forwarded appends in flight.
     std::map<cluster::ProducerId, std::uint64_t> sent_away_;  // The time of the first rejection.
     cluster::NodeId forward_works_ = cluster::kNobody;  // It accepted the last forwarded append.
+    std::uint64_t last_forwarded_ = 0;    // The number of the append that was forwarded last.
+    std::uint64_t stored_elsewhere_ = 0;  // The highest number that another broker has stored.
 
     // The local metadata is at least as new as the appends up to this number.
     std::uint64_t informed_until_ = 0;

@@ -7,7 +7,8 @@ add_library(walrus_broker_simulator STATIC EXCLUDE_FROM_ALL
   operator/client_administration.cc operator/inspection.cc operator/routine.cc
   broker_simulation.cc fault_injector.cc space_workload.cc checkers/health_checker.cc
   checkers/topic_model.cc operator/admin_client.cc operator/topic_operator.cc
-  operator/topic_auditor.cc operator/cluster_operator.cc operator/disaster.cc)
+  operator/topic_auditor.cc operator/cluster_operator.cc operator/disaster.cc
+  pipeline_workload.cc)
 walrus_target(walrus_broker_simulator COLD)
 target_link_libraries(walrus_broker_simulator PUBLIC walrus_sim_platform walrus::recovery)
 
@@ -22,7 +23,7 @@ walrus_test(walrus_sim_broker_test LABEL sim
 # compiled a second time.  The linker prefers these copies to the library's, provided that they
 # share no object with other sources there, so they form a batch of their own.
 set(mutated_sources
-  compaction/key_sieve.cc groups/consumer_group.cc groups/groups.cc
+  compaction/key_sieve.cc groups/consumer_group.cc groups/groups.cc partition/partition_appender.cc
   partition/partition_reader.cc partition/partition_transactions.cc transactions/transaction.cc
   transactions/transaction_coordinator.cc transactions/transactional_ids.cc remote/cleaner.cc
   remote/cluster_cut.cc remote/object_commit.cc remote/object_filler.cc remote/partition_cuts.cc

@@ -17,6 +17,7 @@
 #include "walrus/simulator/broker/operator/disaster.h"
 #include "walrus/simulator/broker/operator/inspection.h"
 #include "walrus/simulator/broker/operator/topic_operator.h"
+#include "walrus/simulator/broker/pipeline_workload.h"
 #include "walrus/simulator/broker/queue_workload.h"
 #include "walrus/simulator/broker/space_workload.h"
 #include "walrus/simulator/broker/text_workload.h"
@@ -105,6 +106,7 @@ std::unique_ptr<Workload> start_workload(WorkloadKind kind, BrokerCluster& clust
         case kInspection: return std::make_unique<Routine>(cluster, plan_inspection);
         case kTopicOperator: return std::make_unique<TopicOperator>(cluster, "managed");
         case kClusterOperator: return std::make_unique<ClusterOperator>(cluster, kFaultPeriodMs);
+        case kPipeline: return std::make_unique<PipelineWorkload>(cluster);
     }
     return nullptr;
 }
@@ -215,6 +217,7 @@ SimulationOptions options_for_seed(std::uint64_t seed) {
         options.has_object_store = random.chance(1, 4);
         options.ends_in_disaster = random.chance(1, 3);
     }
+    if (random.chance(1, 8)) workloads.insert(kPipeline);
     return options;
 }
 

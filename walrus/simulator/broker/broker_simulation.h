@@ -27,14 +27,16 @@ enum class WorkloadKind : std::uint8_t {
     kClientAdministration,
     kInspection,
     kTopicOperator,
-    kClusterOperator
+    kClusterOperator,
+    kPipeline
 };
 // In the order of WorkloadKind, which is also the order in which they start.
-inline constexpr std::array<std::string_view, 12> kWorkloadNames = {
+inline constexpr std::array<std::string_view, 13> kWorkloadNames = {
     "space",      "transactions",   "groups",
     "compaction", "expiry",         "queue",
     "fetches",    "text",           "client administration",
-    "inspection", "topic operator", "cluster operator"};
+    "inspection", "topic operator", "cluster operator",
+    "pipeline"};
 
 enum class GrayFailure : std::uint8_t {
     kHungDisk,

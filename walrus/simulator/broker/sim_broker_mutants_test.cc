@@ -35,7 +35,7 @@ struct KnownBug {
     bool has_object_store = false;
 };
 
-constexpr std::array<KnownBug, 21> kKnownBugs = {{
+constexpr std::array<KnownBug, 22> kKnownBugs = {{
     {Mutant::kOldEpochAccepted, "OldEpochAccepted", kTransactions, "zombie-not-fenced"},
     {Mutant::kAbortCommitsOffsets, "AbortCommitsOffsets", kTransactions, "atomicity"},
     {Mutant::kAbortWritesCommitMarker, "AbortWritesCommitMarker", kTransactions, "dirty-read"},
@@ -63,6 +63,7 @@ constexpr std::array<KnownBug, 21> kKnownBugs = {{
     {Mutant::kShareStateForgetsRuns, "ShareStateForgetsRuns", kQueue, "queue-redelivered"},
     {Mutant::kShareAckBeforeWrite, "ShareAckBeforeWrite", kQueue, "queue-redelivered"},
     {Mutant::kShareLeaderUnconfirmed, "ShareLeaderUnconfirmed", kQueue, "queue-redelivered"},
+    {Mutant::kOvertakesForwarded, "OvertakesForwarded", kPipeline, "record-order"},
 }};
 
 class BrokerMutant : public ::testing::TestWithParam<KnownBug> {

@@ -97,6 +97,9 @@ protected:
         options.only_faults = testing::test_numbers("WALRUS_SIM_FAULTS");
         options.traces = test_switch("WALRUS_SIM_TRACE");
         const SimulationResult result = replayable_run(options);
+        for (const std::uint32_t fault : options.only_faults.value_or(std::vector<std::uint32_t>()))
+            if (!result.violation && fault >= result.planned_faults)
+                ADD_FAILURE() << "WALRUS_SIM_FAULTS: seed " << seed << " has no fault " << fault;
         ++seeds_;
         simulated_ms_ += result.simulated_ms;
         for (const auto& [event, count] : result.counts) counts_[event] += count;
@@ -156,6 +159,7 @@ TEST_F(SimBroker, BrokersKeepTheirInvariantsUnderEveryFault) {
     for (std::uint64_t count = 1;
          run_seed(first + count - 1) && count < max_seeds && cpu_s() < max_s; ++count)
         if (count % 500 == 0) print_progress(first);
+    EXPECT_GT(seeds(), 0U) << "WALRUS_SIM_SPACE has skipped every seed";
     print_progress(first);
     for (const auto& [event, count] : counts()) fmt::print("{:>10} {}\n", count, event);
     print_unreached_marks();
@@ -220,6 +224,7 @@ std::set<std::string_view> required_events() {
                                          "audited records found deleted",
                                          "incremental fetches",
                                          "text records taken",
+                                         "pipelined batches compared",
                                          "writes rejected by a full disk",
                                          "admin pages",
                                          "brokers added",

@@ -13,8 +13,9 @@ if(WALRUS_BUILD_TESTS)
     set_source_files_properties(${${room}_sources} TARGET_DIRECTORY walrus_${room}
                                 PROPERTIES WALRUS_BATCH defective)
   endforeach()
-  # The simulator's mutants replace this source too, so it can be in neither batch.
-  set_source_files_properties(${walrus}/broker/partition/partition_reader.cc TARGET_DIRECTORY
+  # The simulator's mutants replace these sources too, so they can be in neither batch.
+  set_source_files_properties(${walrus}/broker/partition/partition_appender.cc
+                              ${walrus}/broker/partition/partition_reader.cc TARGET_DIRECTORY
                               walrus_broker PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
   add_executable(walrusd-mutant mutant_main.cc defects.cc ${walrus}/node/main.cc ${wal_sources}
