@@ -1,3 +1,17 @@
+set(remote_sources
+  bucket.cc bucket_owner.cc checkpoint_format.cc checkpoint_reader.cc checkpoint_writer.cc
+  cleaner.cc cluster_cut.cc extent_cache.cc extent_damage.cc location_check.cc object_commit.cc
+  object_filler.cc object_format.cc offloader.cc partition_cuts.cc remote_context.cc
+  remote_reader.cc remote_storage.cc restore.cc tiering_plan.cc topic_restorer.cc uploader.cc
+  topics/history_loader.cc topics/stored_topic.cc upkeep/bucket_scrubber.cc
+  upkeep/checkpoint_expiry.cc upkeep/object_rewrite.cc upkeep/recaller.cc upkeep/rewriter.cc)
+list(TRANSFORM remote_sources PREPEND remote/)
+set(remote_tests
+  bucket_safety_test.cc bucket_test.cc extent_cache_test.cc object_format_test.cc restore_test.cc
+  tiering_test.cc topics/topic_restore_test.cc upkeep/upkeep_test.cc)
+list(TRANSFORM remote_tests PREPEND remote/)
+set_source_files_properties(${remote_sources} ${remote_tests} PROPERTIES WALRUS_BATCH remote)
+
 walrus_room(broker
   HEADERS broker.h broker_options.h call_codec.h cluster_broker.h cluster_notebook.h core.h
           counters.h latency_histogram.h notes.h outcomes.h proposer.h timed_env.h turns.h types.h
@@ -26,6 +40,8 @@ walrus_room(broker
           remote/remote_status.h remote/remote_storage.h remote/restore.h remote/uploader.h
           remote/checkpoint_writer.h remote/cleaner.h remote/cluster_cut.h remote/object_filler.h
           remote/tiering_plan.h remote/bucket_owner.h remote/location_check.h remote/offloader.h
+          remote/checkpoint_reader.h remote/extent_damage.h remote/topic_restorer.h
+          remote/upkeep/checkpoint_expiry.h remote/upkeep/recaller.h
           share/share_config.h share/share_context.h share/share_coordinator.h share/share_group.h
           share/share_groups.h share/share_options.h share/share_request.h share/share_sessions.h
           share/state_writer.h groups/group_operations.h
@@ -60,12 +76,7 @@ walrus_room(broker
           groups/offset_writer.cc groups/topic_lists.cc
           partition/partition_view.cc shards/shard_broker.cc shards/shard_client.cc
           shards/partition_directory.cc shards/cluster_loop_broker.cc
-          remote/bucket.cc remote/checkpoint_format.cc remote/checkpoint_writer.cc
-          remote/cleaner.cc remote/cluster_cut.cc remote/extent_cache.cc remote/object_commit.cc
-          remote/object_filler.cc remote/object_format.cc remote/object_rewrite.cc
-          remote/partition_cuts.cc remote/remote_context.cc remote/remote_reader.cc
-          remote/remote_storage.cc remote/restore.cc remote/tiering_plan.cc remote/uploader.cc
-          remote/bucket_owner.cc remote/location_check.cc remote/offloader.cc
+          ${remote_sources}
           topics/remote_configs.cc
           share/batch_run.cc share/dead_letters.cc share/delivery_window.cc share/share_config.cc
           share/share_context.cc share/share_coordinator.cc share/share_exchange.cc
@@ -92,11 +103,10 @@ walrus_room(broker
           groups/migration/protocol_change_test.cc transactions/epoch_bump_test.cc
           topics/topics_test.cc topics/topic_admin_test.cc topics/topic_updater_test.cc
           shards/shards_test.cc
-          remote/object_format_test.cc remote/tiering_test.cc remote/restore_test.cc
-          remote/bucket_safety_test.cc
+          ${remote_tests}
           share/share_test.cc groups/group_operations_test.cc cluster_notebook_test.cc
           compaction/lost_outputs_test.cc compaction/compaction_plan_test.cc
-          remote/extent_cache_test.cc remote/bucket_test.cc cancel_scope_test.cc
+          cancel_scope_test.cc
   TEST_DEPS walrus::testing
   FUZZERS call_fuzz.cc compaction/compaction_fuzz.cc transactions/transaction_fuzz.cc
           upgrade/offset_record_fuzz.cc

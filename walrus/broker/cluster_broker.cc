@@ -91,7 +91,8 @@ ClusterBroker::ClusterBroker(ClusterBrokerOptions options, net::Loop& loop, Clus
         core_, *this, [this](cluster::TopicId id) { return find_partition(id); });
     if (core_.options.remote == nullptr) return;
     remote_storage_ = std::make_unique<RemoteStorage>(
-        core_, transactions_, [this](cluster::TopicId id) { return find_partition(id); },
+        core_, transactions_, *topic_admin_,
+        [this](cluster::TopicId id) { return find_partition(id); },
         [this] { return cluster_id(); });
     core_.remote_storage = remote_storage_.get();
 }

@@ -33,6 +33,8 @@ enum class Mutant : std::uint8_t {
     kShareAckBeforeWrite,              // An acknowledgement is confirmed before it is stored.
     kShareLeaderUnconfirmed,           // A deposed leader delivers records to a share group.
     kOvertakesForwarded,  // A returning leader stores batches before those that it has forwarded.
+    kCheckpointPinsNothing,     // A checkpoint is complete although a purge has overtaken it.
+    kCheckpointKeepsHalfTopic,  // A checkpoint keeps the uploaded partitions of a deleted topic.
     kCount,
 };
 

@@ -86,6 +86,25 @@ Result<std::string> batch_from(const RecordBatchView& batch, std::int64_t offset
     return made;
 }
 
+Result<std::string> batch_tail(const RecordBatchView& batch, std::int64_t offset) {
+    Result<std::string> tail = batch_from(batch, offset);
+    if (!tail) return tail;
+    const MutableBytes bytes = std::as_writable_bytes(std::span(*tail));
+    const std::byte* const source = batch.bytes().data();
+    const int flags =
+        load_be<std::uint16_t>(source + kAttributes) & (kAppendTimeBit | kTransactionalBit);
+    store_be(
+        bytes.data() + kAttributes,
+        static_cast<std::uint16_t>(flags | load_be<std::uint16_t>(bytes.data() + kAttributes)));
+    std::copy(source + kProducerId, source + kBaseSequence, bytes.data() + kProducerId);
+    if (const auto sequence = load_be<std::int32_t>(source + kBaseSequence); sequence >= 0)
+        store_be(
+            bytes.data() + kBaseSequence,
+            static_cast<std::int32_t>((sequence + (offset - batch.base_offset())) & INT32_MAX));
+    renew_crc(bytes);
+    return tail;
+}
+
 std::string gap_batch(std::int64_t offset, std::int32_t count) {
     RecordBatchBuilder builder;
     builder.skip_to(count);

@@ -30,6 +30,9 @@ Status for_each_record(const RecordBatchView& batch, std::int64_t from,
 // The batch from `offset` on, which is one of its own; its records as in with_own_times().
 Result<std::string> batch_from(const RecordBatchView& batch, std::int64_t offset);
 
+// Like batch_from(), but the result keeps the producer, the transaction and the timestamp type.
+Result<std::string> batch_tail(const RecordBatchView& batch, std::int64_t offset);
+
 // A batch at `offset` that takes so many offsets and has no record.
 std::string gap_batch(std::int64_t offset, std::int32_t count);
 

@@ -65,7 +65,12 @@ void Compaction::start() {
 void Compaction::create_output() {
     if (core_.topic(topic_) == nullptr) return end(Error{Errc::kNotFound, "the topic was deleted"});
     const cluster::Topic& topic = *core_.topic(topic_);
-    const cluster::TopicConfig config = companion_config(topic.config);
+    cluster::TopicConfig config = companion_config(topic.config);
+    if (sieve_.plan().is_copy) {
+        // Retention frees a copy one segment at a time.
+        config.limits.max_bytes = topic.config.limits.max_bytes;
+        config.settings[cluster::kDefaultRotationSetting] = "off";
+    }
     const auto next =
         cluster::place_segment(core_.state().data(), {.config = config,
                                                       .previous = &topic.last(),
@@ -91,7 +96,9 @@ void Compaction::propose(cluster::CommandBody command, std::function<void(cluste
 }
 
 void Compaction::read_on() {
-    if (at_ >= sieve_.plan().end) {
+    if (const std::uint64_t now_ms = core_.loop.now_ms(); now_ms < next_read_us_ / 1'000)
+        return core_.later(scope_.guard([this] { read_on(); }), next_read_us_ / 1'000 - now_ms);
+    if (at_ >= pass_end()) {
         if (std::exchange(is_sifting_, true)) {
             core_.member->roll_over(companion_);
             return publish();
@@ -106,6 +113,11 @@ void Compaction::read_on() {
 
 void Compaction::on_read(Batches batches) {
     at_ = batches.back().offset + batches.back().records;
+    if (const std::uint64_t rate = sieve_.plan().bytes_per_second; rate != 0) {
+        next_read_us_ = std::max(next_read_us_, core_.loop.now_ms() * 1'000);
+        for (const member::ReadBatch& batch : batches)
+            next_read_us_ += batch.data.size() * 1'000'000 / rate;
+    }
     std::erase_if(batches, [&](const auto& batch) { return batch.offset >= sieve_.plan().end; });
     if (!AbortSearch::is_needed(batches)) return take(batches, {});
     aborts_->find(ledger_, batches,
@@ -116,7 +128,7 @@ void Compaction::on_read(Batches batches) {
 
 void Compaction::take(const Batches& batches, const AbortSearch::Aborted& aborted) {
     for (const member::ReadBatch& batch : batches) {
-        if (batch.offset >= sieve_.plan().end) break;
+        if (batch.offset >= pass_end()) break;
         if (!records::is_committed(stamp_of(batch.data.text()), batch.offset, aborted)) continue;
         const Bytes bytes = as_bytes(batch.data.text());
         const std::int32_t epoch =
@@ -133,6 +145,13 @@ void Compaction::take(const Batches& batches, const AbortSearch::Aborted& aborte
 // One at a time: none overtakes, and clients' appends never queue behind many.
 void Compaction::write_on() {
     if (unwritten_.empty()) return core_.later(scope_.guard([this] { read_on(); }));
+    // A copy frees no space, so it must not use the reserve.
+    if (const cluster::Topic* const source = core_.topic(topic_);
+        source != nullptr && sieve_.plan().is_copy) {
+        if (source->version != config_version_)
+            return end(Error{Errc::kBusy, "the topic's config has changed"});
+        if (const Status fits = core_.member->check_disk_budget(*source); !fits) return end(fits);
+    }
     const cluster::Topic* const output = core_.topic(companion_);
     if (output != nullptr &&
         (core_.member->out_of_space(*output) || !core_.member->check_disk_budget(*output)))
@@ -160,8 +179,10 @@ void Compaction::publish() {
     if (companion->last().base.value < plan.end - plan.start) return wait_for(&Compaction::publish);
     cluster::Compacted next{companion_, plan.start, plan.end,
                             tombstones_after(before_.tombstones, plan, sieve_.has_new_tombstones(),
-                                             core_.loop.wall_ms())};
-    propose(cluster::SetCompacted{topic_, before_.companion, std::move(next), config_version_},
+                                             core_.loop.wall_ms()),
+                            plan.uncompacted_from};
+    propose(cluster::SetCompacted{topic_, before_.companion, std::move(next), config_version_,
+                                  plan.is_copy},
             [this](cluster::TopicId) { end({}); });
 }
 

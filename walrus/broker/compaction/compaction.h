@@ -30,6 +30,8 @@ public:
 private:
     void propose(cluster::CommandBody command, std::function<void(cluster::TopicId)> then);
     void create_output();
+    // Returns the offset at which the current one of the two passes ends.
+    Offset pass_end() const { return is_sifting_ ? sieve_.plan().end : sieve_.plan().dirty_end(); }
     void read_on();
     void on_read(Batches batches);
     void take(const Batches& batches, const AbortSearch::Aborted& aborted);
@@ -52,6 +54,7 @@ private:
     bool is_sifting_ = false;
     Offset at_;
     std::deque<cluster::Batch> unwritten_;
+    std::uint64_t next_read_us_ = 0;  // The rate limit allows the next read then.
     std::uint64_t waited_ms_ = 0;
     CancelScope scope_{*this};
 };

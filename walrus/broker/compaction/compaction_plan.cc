@@ -1,6 +1,7 @@
 #include "walrus/broker/compaction/compaction_plan.h"
 
 #include <algorithm>
+#include <ranges>
 
 #include "walrus/cluster/segments/retention.h"
 
@@ -28,12 +29,17 @@ std::optional<CompactionPlan> plan_compaction(const cluster::ClusterState& state
                                               const CompactionRules& rules, Offset stable,
                                               std::uint64_t wall_ms) {
     const auto age_of = [&](std::uint64_t ms) { return wall_ms - std::min(wall_ms, ms); };
-    const Offset start = topic.log_start_offset();
-    const Offset dirty = std::max(start, topic.compacted.end);
-    CompactionPlan plan{start, dirty, dirty};
+    const Offset start = topic.retained_start();
+    const Offset output_end = std::max(start, topic.compacted.end);
+    const Offset dirty = std::max(start, topic.compacted.uncompacted_from.value_or(output_end));
+    CompactionPlan plan{.start = start, .dirty = dirty, .end = output_end, .min_end = output_end};
 
     double dirty_bytes = 0;
-    bool is_overdue = false;
+    // Copied records count as written at the copy.
+    bool is_overdue = dirty < output_end;
+    if (const cluster::Topic* const output = state.topic(topic.compacted.companion);
+        is_overdue && (output == nullptr || age_of(output->first().opened_ms) < rules.min_lag_ms))
+        return std::nullopt;
     // Restored records count as written at the restore.
     if (topic.is_remote(dirty) && age_of(topic.first().opened_ms) >= rules.min_lag_ms) {
         plan.end = topic.first().base;
@@ -43,7 +49,7 @@ std::optional<CompactionPlan> plan_compaction(const cluster::ClusterState& state
         if (number == topic.last().number ||
             age_of(cluster::sealed_no_later_than_ms(topic, segment)) < rules.min_lag_ms)
             break;
-        const Offset from = std::max(dirty, segment.base);
+        const Offset from = std::max(output_end, segment.base);
         const Offset to = std::min(stable, segment.base + segment.length);
         if (from >= to) continue;
         plan.end = to;
@@ -75,7 +81,8 @@ std::optional<CompactionPlan> plan_size_retention(const cluster::ClusterState& s
     constexpr std::uint64_t kMaxWriteAmplification = 8;
     const cluster::Compacted& compacted = topic.compacted;
     const std::uint64_t limit = topic.config.retention.max_bytes;
-    if (limit == 0 || compacted.companion == 0 || compacted.base + 1 >= compacted.end)
+    if (limit == 0 || compacted.companion == 0 || compacted.uncompacted_from ||
+        compacted.base + 1 >= compacted.end)
         return std::nullopt;
     const std::uint64_t clean_bytes = compacted_bytes(state, topic);
     std::uint64_t bytes = clean_bytes;
@@ -83,11 +90,32 @@ std::optional<CompactionPlan> plan_size_retention(const cluster::ClusterState& s
         if (segment.base >= compacted.end) bytes += segment.bytes;
     if (bytes <= limit + clean_bytes / kMaxWriteAmplification) return std::nullopt;
     return CompactionPlan{
-        .start = std::min(topic.log_start_offset(), Offset{compacted.end.value - 1}),
+        .start = std::min(topic.retained_start(), Offset{compacted.end.value - 1}),
         .dirty = compacted.end,
         .end = compacted.end,
         .surplus_bytes = bytes - limit,
         .shrink_from = compacted.base};
+}
+
+CompactionPlan plan_copy(const cluster::Topic& topic, Offset end) {
+    const Offset start = topic.retained_start();
+    const Offset dirty =
+        std::max(start, topic.compacted.uncompacted_from.value_or(topic.compacted.end));
+    return {.start = start, .dirty = dirty, .end = end, .uncompacted_from = dirty, .is_copy = true};
+}
+
+Offset copied_retention_start(const cluster::Topic& topic, const cluster::Topic& output) {
+    const std::uint64_t limit = topic.config.retention.max_bytes;
+    if (limit == 0) return {};
+    std::uint64_t newer_bytes = 0;
+    for (const auto& [number, segment] : topic.segments)
+        if (segment.base >= topic.compacted.end) newer_bytes += segment.bytes;
+    for (const auto& [number, segment] : std::views::reverse(output.segments)) {
+        if (segment.length > 0 && newer_bytes >= limit)
+            return topic.compacted.base + segment.end().value;
+        newer_bytes += segment.bytes;
+    }
+    return {};
 }
 
 // When there are too many, the youngest wait with the new ones: none goes before its time.
@@ -98,7 +126,7 @@ std::vector<cluster::TombstoneAge> tombstones_after(std::vector<cluster::Tombsto
         before, [&](const cluster::TombstoneAge& age) { return age.end <= plan.tombstones_from; });
     if (!has_new) return before;
     if (before.size() == cluster::kMaxTombstoneAges) before.pop_back();
-    before.push_back({plan.end, wall_ms});
+    before.push_back({plan.dirty_end(), wall_ms});
     return before;
 }
 

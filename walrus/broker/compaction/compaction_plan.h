@@ -24,6 +24,14 @@ struct CompactionPlan {
     // Set if the plan only enforces retention.bytes.  The surplus is counted from this offset, the
     // start of the current compaction output, which may lie below the log start offset.
     std::optional<Offset> shrink_from = {};
+    Offset min_end = {};  // The output must reach that of the current output.
+    // If it is set, the records from this offset on are only copied.
+    std::optional<Offset> uncompacted_from = {};
+    bool is_copy = false;                // The plan removes no committed record.
+    std::uint64_t bytes_per_second = 0;  // 0 means no limit.
+
+    // Returns the end of the records whose keys replace earlier records.
+    Offset dirty_end() const { return uncompacted_from.value_or(end); }
 };
 
 // Returns the age at which the open segment is rolled over, so that its records can be compacted
@@ -40,6 +48,12 @@ std::optional<CompactionPlan> plan_compaction(const cluster::ClusterState& state
 // retention.bytes.  The plan compacts no further records, so it suits cleanup.policy=delete too.
 std::optional<CompactionPlan> plan_size_retention(const cluster::ClusterState& state,
                                                   const cluster::Topic& topic);
+
+// Returns a plan that copies the committed records before `end`, wherever they are stored.
+CompactionPlan plan_copy(const cluster::Topic& topic, Offset end);
+// Returns the log start offset that retention.bytes requires of an output with uncompacted records,
+// or 0.  Such an output loses whole segments, and is not rewritten.
+Offset copied_retention_start(const cluster::Topic& topic, const cluster::Topic& output);
 
 // What is to be remembered of the tombstones that are left when the plan is done.
 std::vector<cluster::TombstoneAge> tombstones_after(std::vector<cluster::TombstoneAge> before,

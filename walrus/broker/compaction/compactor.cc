@@ -45,6 +45,45 @@ void Compactor::wait() {
 void Compactor::close() {
     core_.loop.cancel(std::exchange(timer_, 0));
     running_.reset();
+    copy_.reset();
+}
+
+void Compactor::copy(cluster::TopicId id, Offset end, std::uint64_t bytes_per_second,
+                     StatusCallback done) {
+    const cluster::Topic* const topic = core_.topic(id);
+    const cluster::ProducerTable* const producers =
+        topic == nullptr ? nullptr : core_.member->producers(id);
+    if (producers == nullptr || copy_ != nullptr || is_under_way(*topic) ||
+        end <= topic->retained_start() || end < topic->compacted.end ||
+        producers->transactions().stable_end(end) < end)
+        return done(
+            Error{Errc::kBusy, "a leader change, a compaction or a transaction is in progress"});
+    CompactionPlan plan = plan_copy(*topic, end);
+    plan.bytes_per_second = bytes_per_second;
+    copied_ = id;
+    const auto started = std::make_shared<Compaction>(
+        core_, *topic, plan, [this, done = std::move(done)](const Status& status) {
+            copy_.reset();
+            copied_ = 0;
+            done(status);
+        });
+    copy_ = started;
+    started->start();
+}
+
+void Compactor::trim_copy(const cluster::Topic& topic) {
+    const cluster::Topic* const output = core_.topic(topic.compacted.companion);
+    if (output == nullptr || !topic.compacted.uncompacted_from) return;
+    cluster::TrimTopics command;
+    if (const Offset start = copied_retention_start(topic, *output);
+        start > topic.log_start_offset())
+        command.trims.push_back(
+            {topic.id, start, cluster::cleanup_condition(core_.state(), topic)});
+    const Offset deleted{std::min(topic.retained_start(), topic.compacted.end) -
+                         topic.compacted.base};
+    if (deleted > output->trimmed && deleted >= output->first().end())
+        command.trims.push_back({output->id, deleted});
+    if (!command.trims.empty()) core_.member->propose(std::move(command), [](const auto&) {});
 }
 
 void Compactor::begin_pass() {
@@ -107,7 +146,8 @@ bool Compactor::begin(const cluster::Topic& topic) {
     const bool is_compacted = core_.configs.is_compacted(topic.config);
     if (!is_compacted && topic.compacted.companion == 0) return false;
     const cluster::ProducerTable* const producers = core_.member->producers(topic.id);
-    if (producers == nullptr || is_under_way(topic)) return false;
+    if (producers == nullptr || topic.id == copied_ || is_under_way(topic)) return false;
+    trim_copy(topic);
     std::optional<CompactionPlan> plan;
     if (is_compacted)
         plan = plan_due_compaction(topic, producers->transactions().stable_end(topic.last().base));
@@ -128,7 +168,7 @@ bool Compactor::begin(const cluster::Topic& topic) {
     return true;
 }
 
-// Only its leader can fill a companion, and this node fills none at the moment.
+// Only its leader can fill a companion, and this node fills none except for a copy.
 void Compactor::delete_unused() {
     sweep_at_ms_ = core_.loop.now_ms() + 1'000;
     std::set<cluster::TopicId> unused;
@@ -137,6 +177,10 @@ void Compactor::delete_unused() {
     for (auto at = ids.lower_bound(cluster::kCompanionPrefix);
          at != ids.end() && at->first.starts_with(cluster::kCompanionPrefix); ++at)
         if (is_responsible_for(core_, topics.at(at->second))) unused.insert(at->second);
+    if (const cluster::Topic* const copied = core_.topic(copied_))
+        std::erase_if(unused, [&](cluster::TopicId id) {
+            return topics.at(id).name.starts_with(companions_of(*copied));
+        });
     if (unused.empty()) return;
     for (const auto& [id, topic] : topics) unused.erase(topic.compacted.companion);
     for (const cluster::TopicId id : unused)

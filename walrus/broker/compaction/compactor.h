@@ -18,6 +18,9 @@ public:
     // The next look is an interval away.
     void wait();
     void close();
+    // Copies the partition's committed records before `end` into a new output, beside the
+    // compactions of other partitions.  kBusy: that is not possible now.
+    void copy(cluster::TopicId id, Offset end, std::uint64_t bytes_per_second, StatusCallback done);
 
 private:
     void begin_pass();
@@ -28,6 +31,8 @@ private:
     // max.compaction.lag.ms requires it.
     std::optional<CompactionPlan> plan_due_compaction(const cluster::Topic& topic, Offset stable);
     bool is_under_way(const cluster::Topic& topic) const;
+    // Applies retention.bytes to a copy, and frees its segments whose records are deleted.
+    void trim_copy(const cluster::Topic& topic);
     void delete_unused();
 
     Core& core_;
@@ -35,6 +40,8 @@ private:
     net::TimerId timer_ = 0;
     cluster::TopicId next_ = 0;  // This pass has yet to visit the partitions with lower ids.
     std::shared_ptr<Compaction> running_;
+    std::shared_ptr<Compaction> copy_;
+    cluster::TopicId copied_ = 0;  // The partition of `copy_`.
 };
 
 }  // namespace walrus::broker

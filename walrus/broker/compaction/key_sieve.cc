@@ -40,8 +40,10 @@ Status KeySieve::learn(Bytes batch, Offset offset) {
         key_bytes_ += key.size() + kKeyOverheadBytes;
     };
     WALRUS_RETURN_IF_ERROR(for_each_placed(*view, offset, plan_.dirty, note));
-    if (key_bytes_ >= max_key_bytes_)
-        plan_.end = offset + static_cast<std::uint64_t>(view->offset_count());
+    if (key_bytes_ < max_key_bytes_) return {};
+    const Offset learned = offset + static_cast<std::uint64_t>(view->offset_count());
+    plan_.end = std::max(plan_.min_end, learned);
+    if (learned < plan_.end) plan_.uncompacted_from = learned;
     return {};
 }
 
@@ -52,7 +54,7 @@ bool KeySieve::stays(const records::Record& record, Offset offset) {
     if (last != last_.end() && last->second > offset) return false;
     if (record.value) return !mutant_on(Mutant::kLatestValueRemoved);
     if (mutant_on(Mutant::kTombstoneRemovedEarly)) return false;
-    has_new_tombstones_ |= offset >= plan_.dirty;
+    has_new_tombstones_ |= offset >= plan_.dirty && offset < plan_.dirty_end();
     return offset >= plan_.tombstones_from;
 }
 
@@ -70,7 +72,7 @@ Status KeySieve::sift(Bytes batch, Offset offset, std::int32_t leader_epoch) {
     out.set_leader_epoch(offset, leader_epoch);
     return for_each_placed(*view, offset, plan_.start,
                            [&](const records::Record& record, Offset at) {
-                               if (!stays(record, at)) return;
+                               if (at >= plan_.end || !stays(record, at)) return;
                                records::Record placed = record;
                                placed.offset = static_cast<std::int64_t>(at.value);
                                out.add(*view, placed);

@@ -80,6 +80,10 @@ public:
                          FetchCallback done) override {
         reader_.fetch_committed(std::move(reader), from, max_bytes, std::move(done));
     }
+    void fetch_retained(Offset from, std::uint64_t max_bytes, bool is_committed,
+                        FetchCallback done) {
+        reader_.fetch_retained(from, max_bytes, is_committed, std::move(done));
+    }
     void stable_offset(OffsetCallback done) override { reader_.stable_offset(std::move(done)); }
     void list_producers(ProducersCallback done) override { done(transactions_.producers()); }
     // Appends the marker that the metadata asks for, once this node has it up to `decided`.

@@ -303,6 +303,29 @@ void PartitionReader::fetch_committed(std::weak_ptr<const void> reader, Offset f
                       std::move(on_read));
 }
 
+void PartitionReader::fetch_retained(Offset from, std::uint64_t max_bytes, bool is_committed,
+                                     FetchCallback done) {
+    const cluster::Topic* const found = partition_.topic();
+    const std::weak_ptr<const void> reader = partition_.weak_from_this();
+    if (!partition_.usable(found) || from < found->retained_start() ||
+        from >= found->log_start_offset())
+        return is_committed ? fetch_committed(reader, from, max_bytes, std::move(done))
+                            : fetch_for(reader, from, max_bytes, std::move(done));
+    const records::TransactionLedger* const known = partition_.ledger();
+    if (known == nullptr) return answer_fetch(not_leader(partition_.place().name), done);
+    const Offset high_watermark = partition_.high_watermark(*found);
+    auto on_read = [self = kept(), is_committed,
+                    end = is_committed ? known->stable_end(high_watermark) : high_watermark,
+                    done = std::move(done)](Result<Batches> batches) {
+        if (batches)
+            std::erase_if(*batches, [&](const auto& batch) { return batch.offset >= end; });
+        if (batches && is_committed && AbortSearch::is_needed(*batches))
+            return self->add_aborted(*std::move(batches), done);
+        self->answer_fetch(std::move(batches), done);
+    };
+    read_batches(core_, {found->id, from, max_bytes, reader}, std::move(on_read));
+}
+
 void PartitionReader::add_aborted(Batches batches, FetchCallback done) {
     // After a leader change, the ledger may lack a marker that the previous one had.
     const records::TransactionLedger* const known = partition_.ledger();

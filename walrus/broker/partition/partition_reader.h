@@ -36,6 +36,10 @@ public:
     void find_expired(ExpiryTimes times, OffsetCallback done);
     void leader_epoch_at(Offset offset, EpochCallback done);
 
+    // Reads for an upload, which may begin among the deleted records that a checkpoint has pinned.
+    void fetch_retained(Offset from, std::uint64_t max_bytes, bool is_committed,
+                        FetchCallback done);
+
     // Adds a committed batch to the time index and the tail cache.
     void note_committed(const cluster::Topic* found, const cluster::Batch& batch, Offset offset);
     // Drops what new metadata may have made stale.

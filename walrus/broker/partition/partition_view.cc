@@ -7,7 +7,6 @@
 
 #include "walrus/broker/partition/partition_trim.h"
 #include "walrus/broker/partition/replica_status.h"
-#include "walrus/broker/remote/remote_storage.h"
 #include "walrus/broker/shards/shard_client.h"
 
 namespace walrus::broker {
@@ -120,11 +119,7 @@ PartitionInfo ClusterPartitionView::describe() const {
 }
 
 void ClusterPartitionView::delete_records(Offset offset, StatusCallback done) {
-    if (core_.remote_storage == nullptr) return trim(offset, 0, std::move(done));
-    core_.remote_storage->hold_deletion(
-        place_.topic, [this, kept = shared_from_this(), offset, done = std::move(done)] {
-            trim(offset, 0, done);
-        });
+    trim(offset, 0, std::move(done));
 }
 
 void ClusterPartitionView::expire_records(Offset offset, std::uint64_t config_version,
@@ -169,6 +164,15 @@ void ClusterPartitionView::run_on_shard(ShardWork work, std::function<void()> do
                 reply(true);
             });
         });
+}
+
+void ClusterPartitionView::read_retained(Offset from, std::uint64_t max_bytes, bool is_committed,
+                                         FetchCallback done) {
+    const auto work = [=](Partition& partition, FetchCallback reply) {
+        static_cast<ClusterPartition&>(partition).fetch_retained(from, max_bytes, is_committed,
+                                                                 std::move(reply));
+    };
+    call(work, std::move(done));
 }
 
 void ClusterPartitionView::append(cluster::Batch batch, AppendDone done) {

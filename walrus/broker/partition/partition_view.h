@@ -32,6 +32,8 @@ public:
     // Must be called when the partition's metadata has changed, and when it has been deleted.
     void changed();
 
+    // Calls PartitionReader::fetch_retained() on the shard.
+    void read_retained(Offset from, std::uint64_t max_bytes, bool is_committed, FetchCallback done);
     // Calls ClusterPartition::append_checked() on the shard.
     void append(cluster::Batch batch, AppendDone done);
     // Calls `waiter` once, when the high watermark has passed `offset` or the metadata has changed.

@@ -117,6 +117,17 @@ Batches lost_offsets(Offset from, Offset end, cluster::SegmentNumber segment) {
              .data = Payload(records::gap_batch(0, count))}};
 }
 
+// Returns true if the bucket has the offset as the partition's current compaction output has it.
+bool has_uploaded_output(Core& core, const Reading& reading) {
+    const cluster::Topic* const partition = core.topic(reading.topic);
+    if (partition == nullptr || core.options.remote == nullptr ||
+        !RemoteReader::has_copy(core, reading.topic, reading.from))
+        return false;
+    const member::LockedNotes main = core.member->lock_notes();
+    const cluster::RemoteLog* const log = main.remote_log(reading.topic);
+    return log != nullptr && log->compaction_output == partition->compacted.companion;
+}
+
 void read_compacted(Core& core, const cluster::Compacted& compacted, Reading reading,
                     member::ReadCallback done) {
     if (reading.from < compacted.base)
@@ -133,10 +144,12 @@ void read_compacted(Core& core, const cluster::Compacted& compacted, Reading rea
             return read_remote(core, std::move(reading), std::move(done));
         return done(lost_offsets(reading.from, compacted.base + segment->end().value, 0));
     }
-    reading.topic = compacted.companion;
-    reading.from = from;
-    read_batches(core, std::move(reading),
-                 [base = compacted.base, done = std::move(done)](Result<Batches> batches) {
+    const Reading in_output{compacted.companion, from, reading.max_bytes, reading.reader};
+    read_batches(core, in_output,
+                 [&core, reading = std::move(reading), base = compacted.base,
+                  done = std::move(done)](Result<Batches> batches) {
+                     if (!batches && has_uploaded_output(core, reading))
+                         return read_remote(core, reading, done);
                      if (!batches) {
                          // The companion was replaced meanwhile: the topic and its offsets are
                          // still there.

@@ -57,20 +57,78 @@ TEST_F(BucketSafety, ATopicThatIsDeletedDuringItsUploadIsLeftOutWhole) {
     EXPECT_TRUE(restore_cluster(bucket.store, {})->metadata.topics.empty());
 }
 
-TEST_F(BucketSafety, APurgeWaitsForTheUploadInsteadOfVoidingTheCheckpoint) {
-    running.make("t");
+TEST_F(BucketSafety, PurgesAndRetentionApplyImmediatelyButTheRunningCheckpointKeepsTheRecords) {
+    const Texts topics{"purged", "expired"};
+    for (const std::string& topic : topics) running.make(topic, {{"walrus.segment.records", "10"}});
+    const Transactor aborted = running.init("aborted");
+    Texts written;
+    for (const std::string& topic : topics) {
+        running.write(aborted, topic, "aborted");
+        written = running.fill(topic, 12);
+    }
+    ASSERT_EQ(running.end(aborted, false), ErrorCode::kNone);
     ASSERT_NE(running.checkpoint(), 0U);
-    const Texts written = running.fill("t", 200);
-    ASSERT_TRUE(world.commit(world.controller(), "streams", "t", 2));
+    running.fill("purged", 30, 12);
+    for (const std::string& text : running.fill("expired", 30, 12)) written.push_back(text);
+    bucket.reject("objects/");
     const auto completes = begin_checkpoint();
-    const RemoteStorage& leader = *world[world.leader("t")].remote_storage();
-    ASSERT_TRUE(world.run_until([&] { return leader.status().waiting_partitions > 0; }));
-    bool is_purged = false;
-    running.view("t").delete_records(Offset{200},
-                                     [&](const Status& status) { is_purged = status.has_value(); });
+    ASSERT_TRUE(reports("2 of 2 partitions"));
+    ASSERT_TRUE(running.purge("purged", 44));
+    ASSERT_TRUE(world.configure(1, "expired", {{"walrus.retention.records", "1"}}));
+    ASSERT_TRUE(
+        world.run_until([&] { return running.topic("expired").log_start_offset().value == 30; }));
+    world.run_for(90'000);
+    EXPECT_EQ(world.fetch(world.leader("purged"), "purged", Offset{20}).status.error().code,
+              Errc::kOutOfRange);
+    bucket.set_down(false);
     ASSERT_TRUE(completes());
-    EXPECT_TRUE(world.run_until([&] { return is_purged; }, 2'000));
-    EXPECT_EQ(restore(bucket)->committed("t"), written);
+    EXPECT_EQ(running.status().incomplete_partitions, 0U);
+    const auto next = restore(bucket);
+    for (const std::string& topic : topics) {
+        EXPECT_EQ(next->committed(topic), written);
+        EXPECT_TRUE(world.run_until([&] { return running.topic(topic).first().base.value >= 30; }));
+    }
+}
+
+TEST_F(BucketSafety, AStalledUploadEndsThePinAndLeavesTheLastCompleteCheckpoint) {
+    running.make("t", {{"walrus.segment.records", "10"}});
+    const CheckpointId complete = running.checkpoint();
+    running.fill("t", 25);
+    bucket.reject("objects/");
+    const auto completes = begin_checkpoint();
+    ASSERT_TRUE(reports("1 of 1 partitions"));
+    ASSERT_TRUE(running.purge("t", 22));
+    world.run_for(290'000);
+    ASSERT_TRUE(completes());
+    EXPECT_EQ(running.status().incomplete_description,
+              "partition t-0 (its upload makes no progress)");
+    EXPECT_TRUE(world.run_until([&] { return running.topic("t").first().base.value == 20; }));
+    EXPECT_TRUE(bucket.objects.contains(manifest_key(complete)));
+}
+
+TEST_F(BucketSafety, AnOfflinePartitionAndItsUnfinishedCommitGivePartialCheckpoints) {
+    const auto victim = static_cast<BrokerId>(world.controller() % 3 + 1);
+    ASSERT_TRUE(world.create(world.controller(), {.name = "single", .assignments = {{victim}}}));
+    running.make("partner");
+    running.make("other");
+    const Texts uploaded = running.fill("single", 3);
+    const CheckpointId complete = running.checkpoint();
+    const Transactor producer = running.init("producer");
+    for (const char* topic : {"single", "partner"}) running.write(producer, topic, "late");
+    world.kill(static_cast<cluster::NodeId>(victim));
+    TransactionCoordinator& coordinator = *world[world.controller()].transactions();
+    coordinator.end(producer, true, [](ErrorCode, const Transactor&) {});
+    const Texts written = running.fill("other", 5);
+    for (int i = 0; i < 3; ++i) ASSERT_NE(running.checkpoint(), 0U);
+    ASSERT_EQ(coordinator.committing().size(), 1U);
+    EXPECT_EQ(running.status().incomplete_description,
+              "partition single-0 (it is offline), partition partner-0 (a commit waits for an "
+              "offline partition)");
+    world.run_for(3'000);
+    EXPECT_EQ(list_checkpoints(bucket.store)->front(), complete);
+    const auto next = restore(bucket);
+    EXPECT_EQ(next->committed("other"), written);
+    EXPECT_EQ(next->committed("single"), uploaded);
 }
 
 TEST_F(BucketSafety, ACorruptObjectIsUploadedAgainBeforeItsSegmentsAreDeleted) {
@@ -156,7 +214,7 @@ TEST_F(BucketSafety, TurningTieringOffKeepsTheKeysOfARestoredCompactedTopic) {
     running.append("t", {"key=1"});
     ASSERT_NE(running.checkpoint(), 0U);
     const auto next = restore(bucket);
-    EXPECT_FALSE(next->world_.configure(
+    EXPECT_TRUE(next->world_.configure(
         1, "t", {{"remote.storage.enable", "false"}, {"remote.log.delete.on.disable", "true"}}));
     EXPECT_EQ(next->committed("t"), Texts{"key=1"});
 }

@@ -1,7 +1,7 @@
 // The format of a checkpoint (spec/object_storage.md).  Pure.
 //
 // A checkpoint is a list of entries.  Its manifest holds the last of them, and names the parts that
-// hold the others.  The manifest is written last, so a checkpoint is complete once it exists.
+// hold the others.  The manifest is written last, so a checkpoint exists once it does.
 #pragma once
 
 #include <map>
@@ -12,6 +12,9 @@
 #include "walrus/broker/remote/bucket.h"
 
 namespace walrus::broker {
+
+// Checkpoints have this format from cluster version 8 on, and format 1 before.
+inline constexpr std::uint8_t kCheckpointFormat2 = 2;
 
 struct CheckpointExtent {
     cluster::Extent extent = {};
@@ -30,6 +33,7 @@ struct CheckpointPartition {
     // The aborted transactions that the extents may not list, and those that are open at `end`.
     std::vector<records::AbortedRange> aborted = {};
     std::map<std::string, cluster::Cursor> cursors = {};
+    std::string incomplete_reason = {};  // It is empty for a complete partition.  Format 2.
 };
 
 struct CheckpointNote {
@@ -44,6 +48,15 @@ struct CheckpointPart {
     std::uint32_t crc = 0;
 };
 
+struct IncompletePartition {
+    std::string name = {};  // As the metadata names the partition.
+    std::string reason = {};
+};
+inline constexpr std::size_t kListedIncompletePartitions = 100;
+// Returns a text for operators that names the first few of `count` partitions.
+std::string describe_incomplete(std::uint64_t count,
+                                const std::vector<IncompletePartition>& listed);
+
 struct Manifest {
     CheckpointId id = 0;
     std::uint64_t wall_ms = 0;  // When the cut began.
@@ -51,11 +64,18 @@ struct Manifest {
     cluster::ProducerId next_producer = 0;
     std::vector<CheckpointPart> parts = {};
     std::string entries = {};
+    std::uint8_t version = 1;      // The format.  The remaining fields need format 2.
+    cluster::Index end_index = 0;  // The checkpoint has no object that was reserved later.
+    std::uint64_t partition_count = 0;
+    std::uint64_t size_bytes = 0;        // The size of its extents.
+    std::uint64_t incomplete_count = 0;  // The checkpoint is partial unless this is 0.
+    std::vector<IncompletePartition> incomplete = {};  // The first of those partitions.
 };
 
-void append_entry(std::string& out, const CheckpointEntry& entry);
+void append_entry(std::string& out, const CheckpointEntry& entry, std::uint8_t version = 1);
 // kCorruption.
-Result<std::vector<CheckpointEntry>> decode_entries(std::string_view bytes);
+Result<std::vector<CheckpointEntry>> decode_entries(std::string_view bytes,
+                                                    std::uint8_t version = 1);
 std::string encode(const Manifest& manifest);
 // kCorruption, kUnsupported.
 Result<Manifest> decode_manifest(std::string_view bytes);

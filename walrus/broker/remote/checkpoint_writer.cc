@@ -7,12 +7,14 @@
 
 #include "walrus/base/crc32c.h"
 #include "walrus/base/text.h"
+#include "walrus/broker/mutants.h"
 #include "walrus/broker/notes.h"
 #include "walrus/broker/outcomes.h"
+#include "walrus/broker/remote/extent_damage.h"
 #include "walrus/broker/remote/object_format.h"
-#include "walrus/broker/remote/tiering_plan.h"
 #include "walrus/cluster/metadata/entry_classes.h"
 #include "walrus/cluster/metadata/share_state.h"
+#include "walrus/cluster/metadata/topics/pin.h"
 #include "walrus/cluster/metadata/topics/topic_lookup.h"
 
 namespace walrus::broker {
@@ -67,7 +69,7 @@ std::string restorable_share_state(std::string_view bytes, Offset end) {
 void add_remote_log(CheckpointPartition& partition, const cluster::ClusterData& data,
                     const cluster::RemoteLog& log) {
     for (const auto& [base, extent] : log.extents)
-        if (extent.base < partition.end)
+        if (extent.base < partition.end && extent.end > partition.start)
             partition.extents.push_back({extent, data.objects.at(extent.object).size_bytes});
     partition.compacted_end = log.compacted_end;
     partition.aborted.insert(partition.aborted.end(), log.aborted.begin(), log.aborted.end());
@@ -111,12 +113,18 @@ void CheckpointWriter::set_notes(std::vector<cluster::Note> notes,
 void CheckpointWriter::start() {
     run([&store = remote_.store(), claim = parts_.claim] { return check_ownership(store, claim); },
         [this] {
-            set_notes({{kCheckpointProgressNote, "collecting the end offsets"}},
-                      [this](cluster::Index index) {
-                          manifest_.id = cluster::make_object_id(parts_.claim.generation, index);
-                          manifest_.wall_ms = core_.loop.wall_ms();
-                          cut();
-                      });
+            std::vector<cluster::Note> notes{
+                {kCheckpointProgressNote, "collecting the end offsets"}};
+            if (core_.state().cluster_version() >= cluster::kClusterVersion8) {
+                manifest_.version = kCheckpointFormat2;
+                if (!mutant_on(Mutant::kCheckpointPinsNothing))
+                    notes.push_back(cluster::pin_note(core_.member->self()));
+            }
+            set_notes(std::move(notes), [this](cluster::Index index) {
+                manifest_.id = cluster::make_object_id(parts_.claim.generation, index);
+                manifest_.wall_ms = core_.loop.wall_ms();
+                cut();
+            });
         });
 }
 
@@ -127,13 +135,26 @@ void CheckpointWriter::cut() {
         partitions_ = pending_.size();
         for (const auto& [id, entry] : pending_) ++topics_[entry.first_partition].unfinished;
         remind_at_ms_ = announce_at_ms_ = core_.loop.now_ms() + kReminderMs;
-        collect(0);
+        progress_ms_ = core_.loop.now_ms();
+        begin_round();
     };
-    cut_ = std::make_shared<ClusterCut>(core_, parts_.transactions, scope_.guard(on_cut));
+    cut_ = std::make_shared<ClusterCut>(
+        core_, parts_.transactions, parts_.must_finish && manifest_.version >= kCheckpointFormat2,
+        scope_.guard(on_cut));
     cut_->start();
 }
 
 // --- partitions ---
+
+void CheckpointWriter::begin_round() {
+    damaged_.clear();
+    for (const PartitionExtent& each : listed_damage(core_.state()))
+        damaged_.emplace(each.topic, each.extent.object);
+    if (std::exchange(earlier_uploaded_sum_, uploaded_sum_) != uploaded_sum_)
+        progress_ms_ = core_.loop.now_ms();
+    uploaded_sum_ = 0;
+    collect(0);
+}
 
 void CheckpointWriter::collect(cluster::TopicId next) {
     auto at = pending_.lower_bound(next);
@@ -144,10 +165,8 @@ void CheckpointWriter::collect(cluster::TopicId next) {
         const Result<bool> is_finished = add_partition(at->second, whole);
         if (!is_finished) return end(is_finished.error());
         bytes += whole.entries.size() - earlier_bytes;
-        if (*is_finished && --whole.unfinished == 0) {
-            if (!whole.is_deleted) manifest_.entries += whole.entries;
-            topics_.erase(at->second.first_partition);
-        }
+        if (*is_finished && --whole.unfinished == 0)
+            add_topic(std::move(topics_.extract(at->second.first_partition).mapped()));
         at = *is_finished ? pending_.erase(at) : std::next(at);
     }
     if (at == pending_.end()) return flush([this] { end_round(); });
@@ -156,7 +175,7 @@ void CheckpointWriter::collect(cluster::TopicId next) {
 
 Result<bool> CheckpointWriter::add_partition(CutEntry& entry, PendingTopic& whole) {
     const PartitionCut& cut = entry.cut;
-    const cluster::Topic* const topic = core_.topic(cut.topic);
+    const cluster::Topic* const topic = core_.topic(entry.partition.id);
     const cluster::ClusterData& data = core_.state().data();
     const cluster::TopicRecord* const record =
         topic == nullptr ? nullptr : cluster::record_of(data, *topic).record;
@@ -165,40 +184,90 @@ Result<bool> CheckpointWriter::add_partition(CutEntry& entry, PendingTopic& whol
     if (whole.is_deleted) return true;
     const LedPartition view{*topic, data.remote_log(topic->id)};
     CheckpointPartition& partition = entry.partition;
-    partition.end = cut.end;
-    partition.start = std::min(topic->log_start_offset(), cut.end);
-    const UploadGoal goal{cut.stable, cut.end};
-    if (has_lost_cut(*topic, cut))
+    if (!entry.is_offline && has_lost_cut(*topic, cut))
         return Error{Errc::kBusy, fmt::format("partition {} has lost records", topic->name)};
-    if (has_lost_unread_records(partition, entry.log_start))
-        return Error{Errc::kBusy,
-                     fmt::format("partition {} was trimmed before its upload", topic->name)};
-    if (goal.is_reached(view)) {
+    const bool is_uploaded = !entry.is_offline && UploadGoal{cut.stable, cut.end}.is_reached(view);
+    if (!is_uploaded && awaits_upload(entry, view)) return false;
+    partition.end =
+        entry.is_offline
+            ? std::max({view.stable_uploaded_end(), topic->last().base, entry.log_start})
+            : cut.end;
+    partition.start = std::min(std::max(entry.log_start, topic->retained_start()), partition.end);
+    if (has_lost_unread_records(partition, entry.log_start) &&
+        allows_uploads(core_.configs, topic->config) && !mutant_on(Mutant::kCheckpointPinsNothing))
+        partition.incomplete_reason = "records were deleted before their upload";
+    if (is_uploaded)
         partition.aborted = cut.aborted;
-    } else if (allows_uploads(core_.configs, topic->config)) {
-        const cluster::NodeId leader = core_.leader_of(*topic);
-        if (leader != cluster::kNobody && core_.loop.now_ms() >= remind_at_ms_ &&
-            reminders_[leader].goals.size() < kGoalsPerReminder)
-            reminders_[leader].goals.push_back(
-                {.topic = cut.topic, .stable = cut.stable, .end = cut.end});
-        return false;
-    } else if (view.stable_uploaded_end() > partition.start) {
+    else if (view.stable_uploaded_end() > partition.start)
         partition.end = view.stable_uploaded_end();
-    } else {
+    else
         partition.start = partition.end;
-    }
     if (partition.start < partition.end) add_remote_log(partition, data, *view.log);
-    if (partition.compacted_end > undecided_start(cut))
+    if (!entry.is_offline && partition.compacted_end > undecided_start(cut))
         return Error{Errc::kBusy,
                      fmt::format("partition {} was compacted before its upload", topic->name)};
+    if (manifest_.version < kCheckpointFormat2 && !partition.incomplete_reason.empty())
+        return Error{Errc::kBusy, fmt::format("partition {} is incomplete: {}", topic->name,
+                                              partition.incomplete_reason)};
     partition.leader_epoch = topic->last().leader_epoch;
+    write_partition(entry, whole);
+    return true;
+}
+
+bool CheckpointWriter::awaits_upload(CutEntry& entry, const LedPartition& view) {
+    const PartitionCut& cut = entry.cut;
+    const std::uint64_t now_ms = core_.loop.now_ms();
+    const cluster::NodeId leader = core_.leader_of(view.topic);
+    if (leader != cluster::kNobody) offline_since_ms_.erase(cut.topic);
+    if (entry.is_offline ||
+        (leader == cluster::kNobody &&
+         now_ms >= offline_since_ms_.try_emplace(cut.topic, now_ms).first->second +
+                       remote_.options().offline_timeout_ms)) {
+        entry.partition.incomplete_reason = "it is offline";
+        return false;
+    }
+    if (!allows_uploads(core_.configs, view.topic.config)) return false;
+    // Stable extents may have to wait for the end of an open transaction.
+    const std::uint64_t transaction_ms =
+        view.uploaded_end() >= cut.end ? core_.options.transaction_max_timeout_ms : 0;
+    if (now_ms >= progress_ms_ + remote_.options().stall_timeout_ms + transaction_ms) {
+        entry.partition.incomplete_reason = "its upload makes no progress";
+        return false;
+    }
+    uploaded_sum_ += 1 + view.uploaded_end().value + view.stable_uploaded_end().value;
+    if (leader != cluster::kNobody && now_ms >= remind_at_ms_ &&
+        reminders_[leader].goals.size() < kGoalsPerReminder)
+        reminders_[leader].goals.push_back(
+            {.topic = cut.topic, .stable = cut.stable, .end = cut.end});
+    return true;
+}
+
+void CheckpointWriter::write_partition(CutEntry& entry, PendingTopic& whole) {
+    CheckpointPartition& partition = entry.partition;
+    ++whole.partitions;
+    for (const auto& [extent, object_bytes] : partition.extents) {
+        whole.size_bytes += extent.size_bytes();
+        if (damaged_.contains({partition.id, extent.object}))
+            partition.incomplete_reason = object_key(extent.object) + " is missing or corrupt";
+    }
+    if (!partition.incomplete_reason.empty())
+        whole.incomplete.push_back({partition.name, partition.incomplete_reason});
     for (CheckpointNote& note : entry.share_states) {
         if (note.name.starts_with(cluster::kShareStateNotes))
             note.text = restorable_share_state(note.text, partition.end);
         append_entry(whole.entries, std::move(note));
     }
-    append_entry(whole.entries, std::move(partition));
-    return true;
+    append_entry(whole.entries, std::move(partition), manifest_.version);
+}
+
+void CheckpointWriter::add_topic(PendingTopic whole) {
+    if (whole.is_deleted && !mutant_on(Mutant::kCheckpointKeepsHalfTopic)) return;
+    manifest_.entries += whole.entries;
+    manifest_.partition_count += whole.partitions;
+    manifest_.size_bytes += whole.size_bytes;
+    for (IncompletePartition& each : whole.incomplete)
+        if (++manifest_.incomplete_count <= kListedIncompletePartitions)
+            manifest_.incomplete.push_back(std::move(each));
 }
 
 // A leader learns its goals from the cut.  The reminders reach its successors.
@@ -220,7 +289,7 @@ void CheckpointWriter::end_round() {
         core_.member->propose(cluster::SetNotes{{{kCheckpointProgressNote, progress}}},
                               [](const auto&) {});
     }
-    core_.later(scope_.guard([this] { collect(0); }), kUploadPollMs + pending_.size() / 100);
+    core_.later(scope_.guard([this] { begin_round(); }), kUploadPollMs + pending_.size() / 100);
 }
 
 // --- the rest ---
@@ -247,16 +316,21 @@ void CheckpointWriter::flush(std::function<void()> then) {
 void CheckpointWriter::write_manifest() {
     manifest_.next_topic = core_.state().data().next_topic;
     manifest_.next_producer = core_.state().data().next_producer;
-    const std::string last = fmt::format("{} {}", remote_name(manifest_.id), manifest_.wall_ms);
+    manifest_.end_index = core_.state().applied_index();
+    const std::uint64_t incomplete = manifest_.incomplete_count;
+    const std::vector<cluster::Note> notes{
+        {kLastCheckpointNote, fmt::format("{} {}", remote_name(manifest_.id), manifest_.wall_ms)},
+        {kPartialCheckpointNote,
+         incomplete == 0 ? ""
+                         : fmt::format("{} {}", incomplete,
+                                       describe_incomplete(incomplete, manifest_.incomplete))},
+        {kCheckpointProgressNote, ""}};
     auto write = [&store = remote_.store(), claim = parts_.claim,
                   manifest = std::make_shared<const Manifest>(std::move(manifest_))]() -> Status {
         WALRUS_RETURN_IF_ERROR(check_ownership(store, claim));
         return store.put(manifest_key(manifest->id), encode(*manifest));
     };
-    run(std::move(write), [this, last] {
-        set_notes({{kLastCheckpointNote, last}, {kCheckpointProgressNote, ""}},
-                  [this](cluster::Index) { end({}); });
-    });
+    run(std::move(write), [this, notes] { set_notes(notes, [this](cluster::Index) { end({}); }); });
 }
 
 void CheckpointWriter::end(const Status& status) {

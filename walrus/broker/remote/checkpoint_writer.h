@@ -1,6 +1,6 @@
 // CheckpointWriter: takes one checkpoint.
 //
-//   check the bucket -> cut -> wait for each partition's upload -> write the parts -> the manifest
+//   check the bucket -> pin -> cut -> wait for the uploads -> write the parts -> the manifest
 //
 // A restore sees nothing before the last step, so the writer may fail or be killed anywhere.
 #pragma once
@@ -12,6 +12,7 @@
 #include "walrus/broker/cancel_scope.h"
 #include "walrus/broker/remote/cluster_cut.h"
 #include "walrus/broker/remote/remote_context.h"
+#include "walrus/broker/remote/tiering_plan.h"
 
 namespace walrus::broker {
 
@@ -19,6 +20,9 @@ namespace walrus::broker {
 inline constexpr const char* kLastCheckpointNote = "cluster/object-store/checkpoint";
 inline constexpr const char* kCheckpointProgressNote = "cluster/object-store/progress";
 inline constexpr const char* kCheckpointRequestNote = "cluster/object-store/request";
+// If the last checkpoint is partial, this entry has the number of incomplete partitions, a space
+// and a description.
+inline constexpr const char* kPartialCheckpointNote = "cluster/object-store/partial";
 
 struct LastCheckpoint {
     CheckpointId id = 0;
@@ -34,7 +38,8 @@ public:
         TransactionCoordinator& transactions;
         member::Jobs& jobs;
         BucketClaim claim;
-        std::string cluster_id;  // As clients see it.
+        std::string cluster_id;    // As clients see it.
+        bool must_finish = false;  // See ClusterCut.
     };
     CheckpointWriter(Parts parts, StatusCallback done);
 
@@ -52,9 +57,18 @@ private:
         std::size_t unfinished = 0;
         bool is_deleted = false;
         std::string entries;
+        std::uint64_t partitions = 0;
+        std::uint64_t size_bytes = 0;
+        std::vector<IncompletePartition> incomplete;
     };
     // Returns true if the partition is finished.
     Result<bool> add_partition(CutEntry& entry, PendingTopic& whole);
+    // Returns true if the checkpoint keeps waiting for an upload.  Otherwise it notes why the
+    // partition is incomplete.
+    bool awaits_upload(CutEntry& entry, const LedPartition& view);
+    void write_partition(CutEntry& entry, PendingTopic& whole);
+    void add_topic(PendingTopic whole);
+    void begin_round();
     void end_round();
     void add_notes(const std::string& next);
     // Uploads the buffered entries as a part if they are many, and then calls `then`.
@@ -75,6 +89,11 @@ private:
     std::uint64_t remind_at_ms_ = 0;
     std::uint64_t announce_at_ms_ = 0;
     std::string announced_;
+    std::uint64_t uploaded_sum_ = 0;  // The uploaded ends of the pending partitions in this round.
+    std::uint64_t earlier_uploaded_sum_ = 0;
+    std::uint64_t progress_ms_ = 0;  // When that sum has last changed.
+    std::map<cluster::TopicId, std::uint64_t> offline_since_ms_;
+    std::set<std::pair<cluster::TopicId, cluster::ObjectId>> damaged_;
     CancelScope scope_{*this};
 };
 

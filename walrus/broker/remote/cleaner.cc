@@ -8,8 +8,9 @@
 
 #include "walrus/base/coverage_mark.h"
 #include "walrus/broker/mutants.h"
+#include "walrus/broker/outcomes.h"
+#include "walrus/broker/remote/extent_damage.h"
 #include "walrus/broker/remote/lost_ranges.h"
-#include "walrus/broker/remote/object_rewrite.h"
 
 namespace walrus::broker {
 namespace {
@@ -17,77 +18,61 @@ namespace {
 constexpr std::uint64_t kPassesPerSweep = 12;
 constexpr std::uint64_t kFirstSweepRetryMs = 10'000;
 constexpr std::size_t kObjectsPerScan = 10'000;
-constexpr std::size_t kRewritesPerPass = 64;
-
-// Deletes all but the newest `kept` checkpoints of this generation, and returns all that remain.
-Result<std::set<CheckpointId>> expire_checkpoints(objectstore::ObjectStore& store,
-                                                  const BucketClaim& claim, std::size_t kept) {
-    // A checkpoint of a later generation would be listed only after its claim.
-    const auto names = objectstore::list_all(store, kCheckpointsFolder);
-    if (!names) return names.error();
-    WALRUS_RETURN_IF_ERROR(check_ownership(store, claim));
-    std::set<CheckpointId> remaining;
-    for (const std::string& name : *names)
-        if (const auto parsed = parse_remote_name(name);
-            parsed && parsed->kind == RemoteName::Kind::kManifest && !parsed->is_unfinished)
-            remaining.insert(parsed->id);
-    const CheckpointId newest = remaining.empty() ? 0 : *remaining.rbegin();
-    auto own = remaining.lower_bound(cluster::make_object_id(claim.generation, 0));
-    for (auto count = static_cast<std::size_t>(std::distance(own, remaining.end())); count > kept;
-         --count)
-        own = remaining.erase(own);
-    std::vector<std::string> manifests;
-    std::vector<std::string> parts;
-    for (const std::string& name : *names) {
-        const auto parsed = parse_remote_name(name);
-        // The parts of a newer checkpoint may be waiting for their manifest.
-        if (!parsed || parsed->kind == RemoteName::Kind::kPlain || remaining.contains(parsed->id) ||
-            (parsed->id > newest && kept > 0))
-            continue;
-        (parsed->kind == RemoteName::Kind::kManifest ? manifests : parts)
-            .push_back(std::string(kCheckpointsFolder) + "/" + name);
-    }
-    if (!manifests.empty()) {
-        WALRUS_RETURN_IF_ERROR(objectstore::remove_all(store, manifests));
-        // A restore that claims the bucket after this check cannot find the deleted manifests.
-        WALRUS_RETURN_IF_ERROR(check_ownership(store, claim));
-    }
-    WALRUS_RETURN_IF_ERROR(objectstore::remove_all(store, parts));
-    return remaining;
-}
 
 }  // namespace
 
 void Cleaner::tick() {
     if (is_running_ || core_.loop.now_ms() < next_pass_ms_) return;
     is_running_ = true;
-    const RemoteOptions& options = remote_.options();
-    const std::size_t kept = options.checkpoint_interval_ms == 0 ? 0 : options.checkpoints_kept;
-    jobs_.run([&store = remote_.store(), claim = claim_,
-               kept] { return expire_checkpoints(store, claim, kept); },
-              scope_.guard([this](const Result<std::set<CheckpointId>>& remaining) {
-                  remaining ? on_checkpoints_expired(*remaining) : end_pass(remaining.error());
+    std::vector<CheckpointId> in_use;
+    for (const auto& [topic, restore] : core_.state().data().topic_restores)
+        in_use.push_back(restore.checkpoint);
+    jobs_.run([&remote = remote_, claim = claim_, in_use,
+               previous = kept_] { return expire_checkpoints(remote, claim, in_use, previous); },
+              scope_.guard([this](Result<KeptCheckpoints> kept) {
+                  kept ? on_checkpoints_expired(*std::move(kept)) : end_pass(kept.error());
               }));
 }
 
-void Cleaner::on_checkpoints_expired(const std::set<CheckpointId>& remaining) {
+void Cleaner::on_checkpoints_expired(KeptCheckpoints kept) {
+    kept_ = std::move(kept);
+    if (!std::exchange(needs_fence_, false) && !kept_.has_changed) return begin_scan();
+    core_.member->propose(cluster::SetNotes{{{cluster::kCleanupFenceNote, "fenced"}}},
+                          scope_.guard([this](const Result<cluster::CommandResult>& result) {
+                              if (!result) return end_pass(result.error());
+                              result->applied()
+                                  ? begin_scan()
+                                  : end_pass(command_error("metadata update", result->outcome));
+                          }));
+}
+
+bool Cleaner::is_due(cluster::ObjectId id, const cluster::StoredObject& object) const {
+    if (object.released == 0 || id < first_deletable()) return false;
+    // No checkpoint can refer to an object whose upload was never committed.
+    if (object.size_bytes == 0) return true;
+    const bool is_own = cluster::generation_of(id) == claim_.generation;
+    const bool has_checkpoints =
+        remote_.options().checkpoint_interval_ms != 0 ||
+        kept_.all.lower_bound(cluster::make_object_id(claim_.generation, 0)) != kept_.all.end();
+    return object.released < horizon_ &&
+           (!has_checkpoints || mutant_on(Mutant::kCleanerIgnoresCheckpoints) ||
+            !kept_.may_need(is_own ? cluster::index_of(id) : 0, object.released));
+}
+
+void Cleaner::begin_scan() {
     // Reads that are in flight get one pass to finish.
     horizon_ = std::exchange(previous_pass_index_, core_.state().applied_index() + 1);
-    const bool keeps_checkpoints = remote_.options().checkpoint_interval_ms != 0 &&
-                                   !mutant_on(Mutant::kCleanerIgnoresCheckpoints);
-    const auto oldest = remaining.lower_bound(cluster::make_object_id(claim_.generation, 0));
-    const auto earlier = std::distance(remaining.begin(), oldest);
-    const bool has_own = oldest != remaining.end();
-    const bool keeps_older = earlier > 0 || (keeps_checkpoints && !has_own);
+    const auto oldest = kept_.all.lower_bound(cluster::make_object_id(claim_.generation, 0));
+    const auto earlier = std::distance(kept_.all.begin(), oldest);
+    const bool keeps_older =
+        earlier > 0 || (remote_.options().checkpoint_interval_ms != 0 && oldest == kept_.all.end());
     if (std::exchange(keeps_older_generations_, keeps_older) != keeps_older)
         passes_until_sweep_ = 0;
-    if (keeps_checkpoints) horizon_ = has_own ? std::min(horizon_, cluster::index_of(*oldest)) : 0;
     if (const std::string count = earlier == 0 ? "" : std::to_string(earlier);
         core_.state().note(kEarlierCheckpointsNote).text != count)
         core_.member->propose(cluster::SetNotes{{{kEarlierCheckpointsNote, count}}},
                               [](const auto&) {});
     earlier_reservations_ = std::exchange(reservations_, {});
-    sparse_.clear();
     missing_.clear();
     next_listed_ = 0;
     pass_status_ = {};
@@ -99,19 +84,18 @@ void Cleaner::scan(cluster::ObjectId next) {
     cluster::ForgetObjects due;
     std::vector<std::string> keys;
     auto at = objects.lower_bound(next);
-    if (at == objects.end()) return rewrite();
+    if (at == objects.end()) {
+        if (passes_until_sweep_ == 0) return sweep("");
+        --passes_until_sweep_;
+        return end_pass(pass_status_);
+    }
     for (std::size_t i = 0;
          i < kObjectsPerScan && at != objects.end() && keys.size() < objectstore::kKeysPerRemoval;
          ++i, ++at) {
         const auto& [id, object] = *at;
         next = id + 1;
         if (object.is_reserved()) watch_reservation(id);
-        if (keeps_older_generations_ && cluster::generation_of(id) < claim_.generation) continue;
-        if (object.live_bytes > 0 && is_sparse(object) && sparse_.size() < kRewritesPerPass)
-            sparse_.push_back(id);
-        // No checkpoint can refer to an object whose upload was never committed.
-        if (object.released == 0 || (object.released >= horizon_ && object.size_bytes > 0))
-            continue;
+        if (!is_due(id, object)) continue;
         due.objects.push_back(id);
         keys.push_back(object_key(id));
     }
@@ -133,22 +117,6 @@ void Cleaner::watch_reservation(cluster::ObjectId id) {
     core_.later(scope_.guard([this, id] {
         core_.member->propose(cluster::CommitObject{.object = id}, [](const auto&) {});
     }));
-}
-
-void Cleaner::rewrite() {
-    reached<"a sparse object is considered for a rewrite">();
-    if (sparse_.empty()) {
-        if (passes_until_sweep_ == 0) return sweep("");
-        --passes_until_sweep_;
-        return end_pass(pass_status_);
-    }
-    auto on_rewritten = [this](std::vector<cluster::ObjectId> rest, const Status& status) {
-        sparse_ = std::move(rest);
-        if (!status) pass_status_ = status;
-        core_.later(scope_.guard([this] { rewrite(); }));
-    };
-    rewrite_ = rewrite_objects(core_, jobs_, claim_, std::exchange(sparse_, {}),
-                               scope_.guard(std::move(on_rewritten)));
 }
 
 // An id enters the metadata before its upload begins, and leaves it only for good.
@@ -201,8 +169,7 @@ void Cleaner::find_missing(const objectstore::Listing& page) {
 
 void Cleaner::replace_missing() {
     reached<"a missing object is replaced">();
-    constexpr std::size_t kPartitionsPerCommand = 10'000;
-    cluster::ForgetExtents command;
+    std::vector<PartitionExtent> damaged;
     cluster::ObjectId example = 0;
     std::string loss;
     for (const auto& [id, log] : core_.state().data().remote_logs) {
@@ -221,10 +188,7 @@ void Cleaner::replace_missing() {
                     "the bucket may have the only copy of records of partition {} before offset "
                     "{}, so put the objects back, or delete those records",
                     topic.name, irreplaceable_end.value);
-            if (extent.base >= irreplaceable_end &&
-                !topic.is_remote(Offset{extent.end.value - 1}) &&
-                command.from.size() < kPartitionsPerCommand)
-                command.from.try_emplace(id, extent.base);
+            damaged.push_back({id, extent});
         }
     }
     if (example == 0) return sweep_probes();
@@ -236,9 +200,7 @@ void Cleaner::replace_missing() {
                     loss.empty() ? "their records will be uploaded again, but check the bucket's "
                                    "lifecycle rules"
                                  : loss)};
-    if (command.from.empty()) return sweep_probes();
-    core_.member->propose(std::move(command),
-                          scope_.guard([this](const auto&) { sweep_probes(); }));
+    report_damage(core_, damaged, scope_.guard([this] { sweep_probes(); }));
 }
 
 void Cleaner::sweep_probes() {
@@ -269,7 +231,7 @@ void Cleaner::remove(std::vector<std::string> keys, std::function<void()> then) 
 
 void Cleaner::end_pass(const Status& status) {
     is_running_ = false;
-    rewrite_.reset();
+    if (!status) needs_fence_ = true;
     // What has made a pass fail may also have cost objects.
     if (!status && status.error().code != Errc::kBusy) passes_until_sweep_ = 0;
     next_pass_ms_ = core_.loop.now_ms() + std::min(remote_.options().cleanup_interval_ms,

@@ -1,6 +1,6 @@
 // Cleaner: deletes what neither the metadata nor a retained checkpoint needs.
 //
-//   expire checkpoints -> scan the objects -> delete -> rewrite sparse objects -> sweep orphans
+//   expire checkpoints -> fence topic restores -> scan the objects -> delete -> sweep orphans
 //
 // Its safety rests on Raft indexes and on the order of its requests, not on clocks.  The argument
 // is in spec/object_storage.md.
@@ -16,6 +16,7 @@
 #include "walrus/broker/core.h"
 #include "walrus/broker/remote/bucket.h"
 #include "walrus/broker/remote/remote_context.h"
+#include "walrus/broker/remote/upkeep/checkpoint_expiry.h"
 
 namespace walrus::broker {
 
@@ -32,13 +33,19 @@ public:
     void tick();
     // Returns true once a pass has compared the bucket with the metadata.
     bool has_swept() const { return has_swept_; }
+    // Returns the lowest id of an object that may be deleted once it is unused.
+    cluster::ObjectId first_deletable() const {
+        return cluster::make_object_id(keeps_older_generations_ ? claim_.generation : 0, 0);
+    }
 
 private:
-    void on_checkpoints_expired(const std::set<CheckpointId>& remaining);
+    // Keeps restores of topics from using the deleted checkpoints, and then starts the scan.
+    void on_checkpoints_expired(KeptCheckpoints kept);
+    void begin_scan();
+    bool is_due(cluster::ObjectId id, const cluster::StoredObject& object) const;
     // Visits one slice of the object table, and deletes the objects in it that are due.
     void scan(cluster::ObjectId next);
     void watch_reservation(cluster::ObjectId id);
-    void rewrite();
     // Lists one page of the bucket, and deletes the objects in it that the metadata does not know.
     void sweep(const std::string& after);
     // Notes the objects that belong on this page of the listing, and are not on it.
@@ -60,16 +67,16 @@ private:
     std::uint64_t next_pass_ms_ = 0;
     std::uint64_t passes_until_sweep_ = 0;
     cluster::Index previous_pass_index_ = 0;
-    cluster::Index horizon_ = 0;  // An object that was released before this index can be deleted.
+    cluster::Index horizon_ = 0;  // No read needs an object that was released before this index.
     bool keeps_older_generations_ = true;
     // When each reservation was first seen.  The scan moves those that remain to the second map.
     std::map<cluster::ObjectId, std::uint64_t> earlier_reservations_;
     std::map<cluster::ObjectId, std::uint64_t> reservations_;
-    std::vector<cluster::ObjectId> sparse_;
+    KeptCheckpoints kept_;
+    bool needs_fence_ = true;
     cluster::ObjectId next_listed_ = 0;  // The sweep has checked the objects before this one.
     std::set<cluster::ObjectId> missing_;
     std::vector<std::string> earlier_probes_;
-    std::shared_ptr<const void> rewrite_;
     Status pass_status_;  // A failure that does not end the pass.
     CancelScope scope_{*this};
 };

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "walrus/broker/mutants.h"
@@ -49,8 +50,10 @@ void ClusterCut::check_leaders(cluster::TopicId next, std::size_t cost) {
     for (std::size_t i = 0; i < kCutStepCost && at != topics.end(); ++i, ++at) {
         const cluster::Topic& topic = at->second;
         cost += cut_cost(topic);
-        if (!topic.is_companion() && core_.leader_of(topic) == cluster::kNobody)
+        if (topic.is_companion() || core_.leader_of(topic) != cluster::kNobody) continue;
+        if (!must_finish_)
             return end(Error{Errc::kBusy, fmt::format("partition {} has no leader", topic.name)});
+        offline_.insert(topic.id);
     }
     if (at != topics.end())
         return core_.later(
@@ -59,12 +62,24 @@ void ClusterCut::check_leaders(cluster::TopicId next, std::size_t cost) {
     deadline_ms_ = core_.loop.now_ms() + hold_ms + kCutTimeoutMs;
     if (mutant_on(Mutant::kCheckpointIgnoresCommits)) return copy_offsets(0);
     is_holding_ = true;
-    await_quiet(hold_ms);
+    await_quiet(must_finish_ ? hold_ms + kCutTimeoutMs + 2 * core_.options.call_timeout_ms
+                             : hold_ms);
+}
+
+bool ClusterCut::are_commits_settled(ErrorCode error) {
+    if (error != ErrorCode::kConcurrentTransactions || offline_.empty())
+        return error == ErrorCode::kNone;
+    for (const Transaction* const each : transactions_.committing()) {
+        if (std::ranges::none_of(each->partitions, [&](auto id) { return offline_.contains(id); }))
+            return false;
+        half_committed_.insert(each->partitions.begin(), each->partitions.end());
+    }
+    return true;
 }
 
 void ClusterCut::await_quiet(std::optional<std::uint64_t> hold_ms) {
     const auto on_stamp = [this](ErrorCode error, std::uint64_t stamp) {
-        const bool is_quiet = error == ErrorCode::kNone;
+        const bool is_quiet = are_commits_settled(error);
         if (is_quiet && stamp_ == stamp) return copy_offsets(0);
         stamp_ = is_quiet ? std::optional(stamp) : std::nullopt;
         if (core_.loop.now_ms() >= deadline_ms_)
@@ -109,7 +124,11 @@ void ClusterCut::copy_offsets(cluster::TopicId next) {
                 entries_[topic.id].share_states.push_back({name, core_.state().note(name).text});
             ++cost;
         }
-        missing_.insert(missing_.end(), topic.id);
+        if (half_committed_.contains(topic.id))
+            entries_[topic.id].partition.incomplete_reason =
+                "a commit waits for an offline partition";
+        entries_[topic.id].is_offline = offline_.contains(topic.id);
+        if (!offline_.contains(topic.id)) missing_.insert(missing_.end(), topic.id);
     }
     if (at == topics.end()) return ask_leaders();
     core_.later(scope_.guard([this, next = at->first] { copy_offsets(next); }));
@@ -123,8 +142,7 @@ void ClusterCut::ask_leaders() {
          ++visited) {
         const cluster::Topic* const topic = core_.topic(*at);
         if (topic == nullptr) {
-            entries_.at(*at).cut.topic = *at;  // The writer leaves the whole topic out.
-            at = missing_.erase(at);
+            at = missing_.erase(at);  // The writer leaves the whole topic out.
             continue;
         }
         const cluster::NodeId leader = core_.leader_of(*topic);
@@ -132,6 +150,9 @@ void ClusterCut::ask_leaders() {
             calls[leader].partitions.push_back({topic->id, topic->last().number});
         ++at;
     }
+    if (must_finish_ && core_.loop.now_ms() >= deadline_ms_)
+        for (const cluster::TopicId id : std::exchange(missing_, {}))
+            entries_.at(id).is_offline = true;
     if (missing_.empty()) return verify();
     if (core_.loop.now_ms() >= deadline_ms_)
         return end(Error{Errc::kTimeout,
@@ -160,7 +181,7 @@ void ClusterCut::verify() {
     // The hold ends only afterwards, or the first released commit would void the cut.
     const auto on_stamp = [this](ErrorCode error, std::uint64_t stamp) {
         is_holding_ = true;
-        if (error == ErrorCode::kNone && stamp_ == stamp) return end(std::move(entries_));
+        if (are_commits_settled(error) && stamp_ == stamp) return end(std::move(entries_));
         end(Error{Errc::kBusy, "a transaction committed while the end offsets were collected"});
     };
     transactions_.hold_commits(std::nullopt, scope_.guard(on_stamp));

@@ -25,23 +25,32 @@ struct CutEntry {
     Offset log_start = {};                          // When the offsets of the groups were taken.
     std::vector<CheckpointNote> share_states = {};  // They were taken at the same time.
     cluster::TopicId first_partition = 0;           // It identifies the topic.
+    bool is_offline = false;                        // No leader has reported its end.
 };
 using CutEntries = std::map<cluster::TopicId, CutEntry>;
 
 // Used on the controller's main loop.  It stops silently when it is destroyed.
 class ClusterCut : public std::enable_shared_from_this<ClusterCut> {
 public:
-    ClusterCut(MainCore& core, TransactionCoordinator& transactions,
+    // With `must_finish`, the cut leaves offline partitions out, and delays commits up to its
+    // timeout.
+    ClusterCut(MainCore& core, TransactionCoordinator& transactions, bool must_finish,
                std::function<void(Result<CutEntries>)> done)
-        : core_(core), transactions_(transactions), done_(std::move(done)) {}
+        : core_(core),
+          transactions_(transactions),
+          must_finish_(must_finish),
+          done_(std::move(done)) {}
 
     void start();
 
 private:
-    // Fails if a partition has no leader, because waiting for one would delay commits in vain.
+    // Finds the partitions without a leader, because waiting for one would delay commits in vain.
     void check_leaders(cluster::TopicId next, std::size_t cost);
     // Waits until two successive stamps are equal, so that no commit is in flight.
     void await_quiet(std::optional<std::uint64_t> hold_ms);
+    // Returns true if every commit in progress waits for an offline partition, and notes the other
+    // partitions of those transactions.
+    bool are_commits_settled(ErrorCode error);
     void copy_offsets(cluster::TopicId next);
     void ask_leaders();
     void on_cuts(const Result<std::string>& bytes);
@@ -50,12 +59,15 @@ private:
 
     MainCore& core_;
     TransactionCoordinator& transactions_;
+    const bool must_finish_;
     std::function<void(Result<CutEntries>)> done_;
     std::uint64_t deadline_ms_ = 0;
     bool is_holding_ = false;
     std::optional<std::uint64_t> stamp_;
     CutEntries entries_;
     std::set<cluster::TopicId> missing_;
+    std::set<cluster::TopicId> offline_;
+    std::set<cluster::TopicId> half_committed_;
     std::size_t running_calls_ = 0;
     CancelScope scope_{*this};
 };

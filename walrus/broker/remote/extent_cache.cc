@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "walrus/broker/remote/bucket.h"
+#include "walrus/broker/remote/extent_damage.h"
 
 namespace walrus::broker {
 namespace {
@@ -49,7 +50,7 @@ ExtentCache::ExtentCache(Core& core, std::function<void(cluster::TopicId)> on_do
       jobs_(core.loop, remote_.options().run_download) {}
 
 ExtentCache::Entry& ExtentCache::open(cluster::TopicId topic, const cluster::Extent& extent) {
-    Entry& entry = entries_[{extent.object, extent.position}];
+    Entry& entry = entries_[{extent.object, extent.position, topic}];
     entry.topic = topic;
     entry.extent = extent;
     entry.used_ms = core_.loop.now_ms();
@@ -211,7 +212,7 @@ bool ExtentCache::is_current(const Entry& entry) const {
 }
 
 void ExtentCache::fail(Entry& entry, Error error) {
-    const bool is_damage = error.code == Errc::kNotFound || error.code == Errc::kCorruption;
+    const bool is_damage = broker::is_damage(error);
     auto conclude = [this, &entry, is_damage, error = std::move(error),
                      alive = std::weak_ptr(core_.alive)](const Status& caught_up) {
         if (alive.expired() || core_.member == nullptr) return;
@@ -221,6 +222,7 @@ void ExtentCache::fail(Entry& entry, Error error) {
         const cluster::Topic* const partition = core_.topic(entry.topic);
         if (is_damage && caught_up && partition != nullptr && is_current(entry)) {
             ++remote_.corrupt_reads;
+            list_damage(core_, {{entry.topic, entry.extent}});
             entry.error = Error{
                 Errc::kCorruption,
                 fmt::format("offsets {} to {} of partition {} cannot be read, because the object "

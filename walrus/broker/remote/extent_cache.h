@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <tuple>
 #include <vector>
 
 #include "walrus/broker/core.h"
@@ -90,7 +91,7 @@ private:
     Core& core_;
     RemoteContext& remote_;
     const std::function<void(cluster::TopicId)> on_download_;
-    std::map<std::pair<cluster::ObjectId, std::uint32_t>, Entry> entries_;
+    std::map<std::tuple<cluster::ObjectId, std::uint32_t, cluster::TopicId>, Entry> entries_;
     BlockList unread_;  // In the order of their arrival.
     BlockList read_;    // The least recently read block is the first.
     std::uint64_t used_bytes_ = 0;

@@ -22,10 +22,10 @@ inline Offset lost_ranges_end(const cluster::ClusterData& data, const cluster::T
             if (segment.lost_records > 0 && from < to) end = std::max(end, to);
         }
     };
-    add(partition, {}, std::max(partition.log_start_offset(), partition.compacted.end));
+    add(partition, {}, std::max(partition.retained_start(), partition.compacted.end));
     if (const auto output = data.topics.find(partition.compacted.companion);
         output != data.topics.end())
-        add(output->second, partition.compacted.base, partition.log_start_offset());
+        add(output->second, partition.compacted.base, partition.retained_start());
     return end;
 }
 

@@ -42,8 +42,17 @@ private:
             for (cluster::Extent& extent : append.extents) extent.object = command_.object;
         // The claim proves that the object has not landed beside an unmounted directory.
         auto put = [&store = core_.options.remote->store(), key = object_key(command_.object),
-                    bytes = std::move(bytes_), claim = claim_]() -> Status {
+                    bytes = std::move(bytes_), claim = claim_,
+                    is_rewrite = !command_.moves.empty()]() -> Status {
             WALRUS_RETURN_IF_ERROR(store.put(key, *bytes));
+            // A rewritten object can become the only copy of its records.
+            if (is_rewrite) {
+                const Result<std::string> stored = store.get(key, {});
+                if (!stored) return stored.error();
+                if (*stored != *bytes)
+                    return Error{Errc::kCorruption, key + " differs from what was written"};
+                return check_ownership(store, claim);
+            }
             return check_claim(store, claim);
         };
         jobs_.run(std::move(put), [self = shared_from_this()](Status uploaded) {

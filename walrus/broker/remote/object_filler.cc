@@ -23,7 +23,7 @@ Result<Offset> pack_batches(FetchedBatches batches, Offset position, Offset end,
         // The local replicas may be deleted after the upload, so damage must not get that far.
         const Status verified = batch.verify(records::Gaps::kTaken);
         if (!verified && verified.error().code == Errc::kCorruption) return verified.error();
-        builder.add_batch(batch);
+        if (!builder.add_batch_from(batch, position)) builder.add_batch(batch);
         position = Offset{static_cast<std::uint64_t>(batch.last_offset()) + 1};
     }
     return position;
@@ -67,7 +67,7 @@ void ObjectFiller::read() {
             if (const auto self = weak.lock()) self->on_read(std::move(batches));
         });
     };
-    task_->partition->read(position_, kUploadReadBytes, is_stable_, std::move(on_fetched));
+    task_->partition->read_retained(position_, kUploadReadBytes, is_stable_, std::move(on_fetched));
 }
 
 void ObjectFiller::on_read(FetchedBatches batches) {

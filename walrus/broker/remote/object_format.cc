@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "walrus/broker/remote/sealed_bytes.h"
+#include "walrus/records/batch_copy.h"
 
 namespace walrus::broker {
 
@@ -26,7 +27,6 @@ void fields(Io& io, wire::Like<Io, FooterEntry>& v) {
 namespace {
 
 constexpr std::string_view kObjectMagic = "WOBJ";
-constexpr std::size_t kTrailerBytes = sizeof(std::uint32_t) + kObjectMagic.size();
 
 std::uint64_t later_timestamp(std::uint64_t a, std::uint64_t b) {
     return static_cast<std::int64_t>(a) > static_cast<std::int64_t>(b) ? a : b;
@@ -43,7 +43,8 @@ Result<ExtentIndex> decode_extent_index(std::string_view bytes, cluster::TopicId
                                         const cluster::Extent& extent) {
     Result<ExtentIndex> index = unseal_bytes<ExtentIndex>(bytes, "the index");
     if (!index) return index;
-    bool is_sound = index->topic == topic && index->base == extent.base;
+    bool is_sound =
+        index->topic == (extent.origin != 0 ? extent.origin : topic) && index->base == extent.base;
     std::uint64_t position = 0;
     Offset end = extent.base;
     for (const RemoteBlock& block : index->blocks) {
@@ -93,6 +94,20 @@ Result<std::vector<FooterEntry>> decode_footer(std::string_view object) {
                                                   "the footer");
 }
 
+std::uint64_t footer_entry_bytes(std::string_view name) {
+    static const std::uint64_t kFixedBytes = [] {
+        std::string bytes;
+        append_fields(bytes, FooterEntry());
+        return bytes.size();
+    }();
+    return kFixedBytes + name.size();
+}
+
+std::uint64_t empty_object_bytes() {
+    static const std::uint64_t kBytes = ObjectBuilder(0).finish().size();
+    return kBytes;
+}
+
 // --- ObjectBuilder ---
 
 ObjectBuilder::ObjectBuilder(std::uint64_t expected_bytes) {
@@ -121,6 +136,19 @@ void ObjectBuilder::add_batch(const records::RecordBatchView& batch) {
     block.crc = crc32c(batch.bytes(), block.crc);
     block.latest_ms = later_timestamp(block.latest_ms, latest_ms);
     bytes_ += as_text(batch.bytes());
+}
+
+Status ObjectBuilder::add_batch_from(const records::RecordBatchView& batch, Offset from) {
+    const auto first = static_cast<std::int64_t>(from.value);
+    if (batch.base_offset() >= first) {
+        add_batch(batch);
+    } else if (batch.last_offset() >= first) {
+        const Result<std::string> tail = records::batch_tail(batch, first);
+        const auto view = tail ? records::RecordBatchView::parse(as_bytes(*tail)) : tail.error();
+        if (!view) return Error{Errc::kCorruption, view.error().message};
+        add_batch(*view);
+    }
+    return {};
 }
 
 void ObjectBuilder::add_aborted(const std::vector<records::AbortedRange>& ranges) {

@@ -54,6 +54,11 @@ struct FooterEntry {
     cluster::Extent extent = {};
 };
 Result<std::vector<FooterEntry>> decode_footer(std::string_view object);
+// An object ends with the size of its footer and the magic.
+inline constexpr std::size_t kTrailerBytes = 8;
+// An object has the size of an empty one, plus that of its extents and their footer entries.
+std::uint64_t empty_object_bytes();
+std::uint64_t footer_entry_bytes(std::string_view name);
 
 class ObjectBuilder {
 public:
@@ -66,6 +71,8 @@ public:
     // Starts an extent at `base`, or at its first batch if that starts earlier.
     void begin_extent(cluster::TopicId topic, Offset base);
     void add_batch(const records::RecordBatchView& batch);
+    // Adds only the records from `from` on.  kCorruption: the batch cannot be split.
+    Status add_batch_from(const records::RecordBatchView& batch, Offset from);
     void add_aborted(const std::vector<records::AbortedRange>& ranges);
     bool is_extent_empty() const { return index_.blocks.empty(); }
     // Writes the index.  The extent must have a batch.  The result has no object id yet.

@@ -49,6 +49,16 @@ TEST(ObjectFormat, TheBytesAreThoseOfTheSpecification) {
     );
 }
 
+TEST(ObjectFormat, AManifestOfFormat2HasTheseBytes) {
+    const Manifest manifest{
+        cluster::make_object_id(1, 2), 3, 4, 5, {}, "e", 2, 6, 7, 8, 9, {{"t", "r"}}};
+    EXPECT_EQ(to_hex(encode(manifest)),
+              "020200000000000100030000000000000004000000000000000500000000000000"
+              "000000000100000065"  // no parts, the entries
+              "0600000000000000070000000000000008000000000000000900000000000000"
+              "0100000001000000740100000072025ec3f0");  // one incomplete partition, CRC-32C
+}
+
 TEST(ObjectFormat, AnExtentStartsWithItsFirstBatch) {
     const BuiltObject object = build_small_object();
     EXPECT_EQ(object.extent.base, Offset{5});

@@ -4,49 +4,12 @@
 
 #include <algorithm>
 
-#include "walrus/broker/remote/lost_ranges.h"
-#include "walrus/broker/remote/object_format.h"
+#include "walrus/broker/remote/extent_damage.h"
 
 namespace walrus::broker {
 namespace {
 
 constexpr const char* kOffloadActivity = "verification of uploads";
-
-// Reads and verifies the index of an extent, and its blocks that have offsets in [from, to).
-Status read_back(RemoteContext& remote, cluster::TopicId topic, const cluster::Extent& extent,
-                 Offset from, Offset to) {
-    std::string bytes;
-    const auto read = [&](std::uint64_t position, std::uint64_t size_bytes) {
-        bytes.resize(size_bytes);
-        const MutableBytes buffer = std::as_writable_bytes(std::span(bytes));
-        return read_object(remote.store(), extent.object, extent.position + position, {&buffer, 1});
-    };
-    const std::uint64_t step_bytes = remote.options().object_bytes / 16;
-    if (extent.size_bytes() <= step_bytes) {
-        WALRUS_RETURN_IF_ERROR(read(0, extent.size_bytes()));
-        return verify_extent(bytes, topic, extent);
-    }
-    WALRUS_RETURN_IF_ERROR(read(extent.batch_bytes, extent.index_bytes));
-    const Result<ExtentIndex> index = decode_extent_index(bytes, topic, extent);
-    if (!index) return index.error();
-    const std::size_t end =
-        std::min(index->block_of(Offset{to.value - 1}) + 1, index->blocks.size());
-    for (std::size_t next = index->block_of(from); next < end;) {
-        const std::uint32_t position = index->blocks[next].position;
-        std::size_t step_end = next;
-        std::uint64_t size_bytes = 0;
-        while (step_end < end && size_bytes <= step_bytes)
-            size_bytes += index->blocks[step_end++].size_bytes;
-        WALRUS_RETURN_IF_ERROR(read(position, size_bytes));
-        for (; next < step_end; ++next) {
-            const RemoteBlock& block = index->blocks[next];
-            WALRUS_RETURN_IF_ERROR(verify_block(
-                block,
-                std::string_view(bytes).substr(block.position - position, block.size_bytes)));
-        }
-    }
-    return {};
-}
 
 }  // namespace
 
@@ -94,7 +57,7 @@ std::vector<Offloader::Offload> Offloader::take_batch() {
         const cluster::Segment* const kept =
             log == nullptr ? nullptr : topic->segment(command.first_kept);
         if (kept == nullptr || log->stable_end() < kept->base) continue;
-        const Offset start = topic->log_start_offset();
+        const Offset start = topic->retained_start();
         Offload offload{.command = command,
                         .from = topic->is_remote(start) ? topic->first().base : start,
                         .to = kept->base};
@@ -137,16 +100,18 @@ void Offloader::finish(const Offload& offload) {
     verifying_.erase(id);
     const cluster::RemoteLog* const log = core_.state().data().remote_log(id);
     if (!claim_ || log == nullptr) return;
+    // An extent that has replaced a verified one since must be read back first.
+    const auto is_unchanged = [&](const cluster::Extent& verified) {
+        const cluster::Extent* const now = log->find(verified.base);
+        return now == nullptr || *now == verified;
+    };
+    if (offload.status && !std::ranges::all_of(offload.extents, is_unchanged)) return;
     if (offload.status) return core_.member->propose(offload.command, [](const auto&) {});
-    const Errc code = offload.status.error().code;
     const cluster::Extent* const current = log->find(offload.failed.base);
-    if ((code != Errc::kCorruption && code != Errc::kNotFound) || current == nullptr ||
-        *current != offload.failed)
+    if (!is_damage(offload.status.error()) || current == nullptr || *current != offload.failed)
         return;
     ++remote_.corrupt_reads;
-    if (current->base < lost_ranges_end(core_.state().data(), *core_.topic(id))) return;
-    core_.member->propose(cluster::ForgetExtents{.from = {{id, current->base}}},
-                          [](const auto&) {});
+    report_damage(core_, {{id, *current}});
 }
 
 }  // namespace walrus::broker

@@ -26,6 +26,19 @@ struct RemoteOptions {
     std::uint64_t reservation_timeout_ms = 900'000;
     bool is_read_only = false;
     std::string location_suffix = {};  // It tells stores with the same URL apart: " at ENDPOINT".
+    std::uint32_t hourly_checkpoints_kept = 0;
+    std::uint32_t daily_checkpoints_kept = 0;
+    std::uint64_t hour_ms = 3'600'000;
+    // A checkpoint waits this long for an offline partition, and this long for any upload.  Then it
+    // becomes partial.
+    std::uint64_t offline_timeout_ms = 10'000;
+    std::uint64_t stall_timeout_ms = 300'000;
+    // local.retention.ms counts as at least this long for a partition's last two segments.
+    std::uint64_t min_quiet_ms = 15'000;
+    std::uint64_t erasure_deadline_ms = 0;     // 0 means no deadline.
+    std::uint64_t scrub_bytes_per_second = 0;  // 0 turns the scans off.
+    std::uint64_t scrub_interval_ms = 0;
+    std::uint64_t return_bytes_per_second = 0;  // For copies to the disks.  0 means no limit.
 };
 
 // Thread-safe.

@@ -31,8 +31,17 @@ struct RemoteStatus {
     std::uint64_t last_checkpoint_ms = 0;
     std::uint64_t last_checkpoint_index = 0;
     std::string checkpoint_progress = {};  // What the running attempt does, or why the last failed.
+    std::uint64_t incomplete_partitions = 0;  // The last checkpoint is partial unless this is 0.
+    std::string incomplete_description = {};
+    std::uint64_t damaged_extents = 0;  // They are missing or corrupt, and were not replaced.
+    std::uint64_t last_scrub_ms = 0;    // These two are 0 until a pass has finished.
+    std::uint64_t last_erasure_ms = 0;
+    bool is_pinning = false;  // A running checkpoint keeps deleted records.
+    std::vector<std::string> restoring_topics = {};
 
     // These describe this broker.
+    std::uint64_t returning_partitions = 0;  // Their records wait to be copied to the disks.
+    std::uint64_t returning_bytes = 0;
     std::uint64_t upload_lag_bytes = 0;
     std::uint64_t waiting_partitions = 0;
     std::uint64_t corrupt_reads = 0;

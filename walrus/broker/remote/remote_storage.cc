@@ -5,10 +5,16 @@
 #include <algorithm>
 #include <utility>
 
+#include "walrus/base/log.h"
 #include "walrus/base/text.h"
 #include "walrus/broker/outcomes.h"
 #include "walrus/broker/remote/bucket_owner.h"
 #include "walrus/broker/remote/partition_cuts.h"
+#include "walrus/broker/remote/topics/history_loader.h"
+#include "walrus/broker/remote/upkeep/bucket_scrubber.h"
+#include "walrus/broker/remote/upkeep/rewriter.h"
+#include "walrus/cluster/metadata/topics/pin.h"
+#include "walrus/cluster/segments/health/cluster_health.h"
 
 namespace walrus::broker {
 namespace {
@@ -26,10 +32,12 @@ Error without_claim(std::string_view operation) {
 }  // namespace
 
 RemoteStorage::RemoteStorage(MainCore& core, TransactionCoordinator& transactions,
-                             FindPartition find, std::function<std::string()> cluster_id)
+                             TopicAdmin& topics, FindPartition find,
+                             std::function<std::string()> cluster_id)
     : core_(core),
       remote_(*core.options.remote),
       transactions_(transactions),
+      topics_(topics),
       cluster_id_(std::move(cluster_id)),
       uploader_(core, std::move(find)),
       location_(core),
@@ -47,8 +55,13 @@ void RemoteStorage::close() {
 void RemoteStorage::controller_changed() {
     checkpoint_.reset();
     cleaner_.reset();
+    rewriter_.reset();
+    scrubber_.reset();
+    history_loader_.reset();
+    voided_since_ms_.reset();
     backoff_ms_ = retry_at_ms_ = 0;
-    for (const char* activity : {"claim of the bucket", "checkpoint", "cleanup"})
+    for (const char* activity : {"claim of the bucket", "checkpoint", "cleanup",
+                                 "rewrite of objects", "scrub", "restore of a topic"})
         remote_.forget(activity);
 }
 
@@ -82,17 +95,49 @@ void RemoteStorage::tick() {
         std::exchange(writing_claim_, usable) != usable)
         controller_changed();
     uploader_.tick(writing_claim_);
+    release_pin();
     if (core_.member->controller() != core_.self() || is_read_only()) return;
     const bool may_retry = core_.loop.now_ms() >= retry_at_ms_;
     if (!claim) return may_retry ? claim_bucket() : void();
     if (!agreed) return publish_failure(agreed.error());
-    if (cleaner_ == nullptr) cleaner_ = std::make_shared<Cleaner>(core_, jobs_, *claim);
+    tick_controller(*claim);
+}
+
+void RemoteStorage::tick_controller(const BucketClaim& claim) {
+    if (cleaner_ == nullptr) {
+        cleaner_ = std::make_shared<Cleaner>(core_, jobs_, claim);
+        rewriter_ = std::make_shared<Rewriter>(core_, jobs_, claim);
+        scrubber_ = std::make_shared<BucketScrubber>(core_, checks_, claim);
+        history_loader_ = std::make_shared<HistoryLoader>(core_, checks_);
+    }
     cleaner_->tick();
-    if (checkpoint_ != nullptr || !may_retry || !is_checkpoint_due()) return;
+    if (cleaner_->has_swept()) rewriter_->tick(cleaner_->first_deletable());
+    scrubber_->tick();
+    history_loader_->tick();
+    const std::uint64_t now_ms = core_.loop.now_ms();
+    if (checkpoint_ != nullptr || now_ms < retry_at_ms_ || !is_checkpoint_due()) return;
+    const bool must_finish =
+        voided_since_ms_ && now_ms >= *voided_since_ms_ + remote_.options().offline_timeout_ms;
     checkpoint_ = std::make_shared<CheckpointWriter>(
-        CheckpointWriter::Parts{core_, transactions_, jobs_, *claim, cluster_id_()},
+        CheckpointWriter::Parts{core_, transactions_, jobs_, claim, cluster_id_(), must_finish},
         [this](const Status& status) { on_checkpoint(status); });
     checkpoint_->start();
+}
+
+// The former controller ends its pin too, because its successor may have no object store.
+void RemoteStorage::release_pin() {
+    const cluster::KeptNote& pin = core_.state().note(cluster::kPinNote);
+    if (pin.version == 0 || is_releasing_pin_) return;
+    if (core_.member->controller() != core_.self() &&
+        pin.text != cluster::pin_note(core_.member->self()).text)
+        return;
+    if (checkpoint_ != nullptr && !core_.cluster_member->health().conditions().disks.is_any_low())
+        return;
+    is_releasing_pin_ = true;
+    commit_note({cluster::kPinNote, "", pin.version},
+                [this, alive = std::weak_ptr(core_.alive)](const Status&) {
+                    if (!alive.expired()) is_releasing_pin_ = false;
+                });
 }
 
 // A recovery can take Raft indexes back, so the ids of the old generation are not used again.
@@ -159,10 +204,22 @@ bool RemoteStorage::is_checkpoint_due() const {
 void RemoteStorage::on_checkpoint(const Status& status) {
     checkpoint_.reset();
     back_off(status);
+    if (status || (status.error().code != Errc::kBusy && status.error().code != Errc::kTimeout)) {
+        voided_since_ms_.reset();
+    } else {
+        voided_since_ms_ = voided_since_ms_.value_or(core_.loop.now_ms());
+        const std::uint64_t finish_ms = *voided_since_ms_ + remote_.options().offline_timeout_ms;
+        if (core_.loop.now_ms() < finish_ms) retry_at_ms_ = std::min(retry_at_ms_, finish_ms);
+    }
     // A leader change or a commit can void an attempt, and the next one usually succeeds.
     const bool is_usual = !status && status.error().code == Errc::kBusy && backoff_ms_ < 2'000;
     if (!is_usual) remote_.report("checkpoint", status, core_.loop.now_ms());
-    if (!status && core_.member != nullptr) publish_failure(status.error());
+    if (core_.member == nullptr) return;
+    release_pin();
+    if (!status) return publish_failure(status.error());
+    if (const RemoteStatus now = this->status(); now.incomplete_partitions > 0)
+        log(LogLevel::kWarn, fmt::format("object store: checkpoint {} is partial: {}",
+                                         now.last_checkpoint, now.incomplete_description));
 }
 
 void RemoteStorage::back_off(const Status& status) {
@@ -211,10 +268,18 @@ RemoteStatus RemoteStorage::status() const {
         .earlier_checkpoints = leading_number(state.note(kEarlierCheckpointsNote).text),
         .checkpoint_interval_ms = is_read_only() ? 0 : remote_.options().checkpoint_interval_ms,
         .checkpoint_progress = state.note(kCheckpointProgressNote).text,
+        .damaged_extents = listed_damage(state).size(),
+        .last_scrub_ms = leading_number(state.note(kBucketScrubNote).text),
+        .last_erasure_ms = leading_number(state.note(kErasureNote).text),
+        .is_pinning = cluster::current_pin(state.data()) != 0,
+        .returning_partitions = uploader_.recaller().waiting_partitions(),
+        .returning_bytes = uploader_.recaller().waiting_bytes(),
         .upload_lag_bytes = uploader_.lag_bytes(),
         .waiting_partitions = uploader_.waiting_partitions(),
         .corrupt_reads = remote_.corrupt_reads,
         .failures = remote_.failures()};
+    for (const auto& [id, restore] : state.data().topic_restores)
+        status.restoring_topics.push_back(state.topic(id)->name);
     if (state.cluster_version() < cluster::kClusterVersion6)
         status.checkpoint_progress = "waiting for cluster version 6; finish the rolling upgrade";
     // The notes of earlier checkpoints stay in the metadata when checkpoints are turned off.
@@ -224,6 +289,9 @@ RemoteStatus RemoteStorage::status() const {
         status.last_checkpoint = remote_name(last->id);
         status.last_checkpoint_ms = last->wall_ms;
         status.last_checkpoint_index = cluster::index_of(last->id);
+        const std::string& partial = state.note(kPartialCheckpointNote).text;
+        status.incomplete_partitions = leading_number(partial);
+        status.incomplete_description = partial.substr(partial.find(' ') + 1);
     }
     using Store = objectstore::MeteredStore;
     for (std::size_t i = 0; i < Store::kOperations; ++i) {
@@ -313,6 +381,13 @@ void RemoteStorage::release_earlier(const std::function<void(Result<std::size_t>
                     commit_note({kEarlierCheckpointsNote, ""},
                                 [done, count](const Status&) { done(count); });
                 });
+}
+
+void RemoteStorage::restore_topic(TopicRestoreRequest request, RestoredTopicCallback done) {
+    const std::optional<BucketClaim> claim = own_claim();
+    if (!claim) return done(without_claim("restore a topic from"));
+    if (const Status agreed = location_.may_write(); !agreed) return done(agreed.error());
+    broker::restore_topic(core_, topics_, checks_, *claim, std::move(request), std::move(done));
 }
 
 void RemoteStorage::check(std::function<void(Result<std::string>)> done) {

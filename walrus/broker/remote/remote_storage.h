@@ -11,15 +11,20 @@
 #include "walrus/broker/remote/cleaner.h"
 #include "walrus/broker/remote/location_check.h"
 #include "walrus/broker/remote/remote_status.h"
+#include "walrus/broker/remote/topic_restorer.h"
 #include "walrus/broker/remote/uploader.h"
 
 namespace walrus::broker {
 
+class BucketScrubber;
+class HistoryLoader;
+class Rewriter;
+
 // Used on the main loop.  The references must outlive it, and `core` must have an object store.
 class RemoteStorage {
 public:
-    RemoteStorage(MainCore& core, TransactionCoordinator& transactions, FindPartition find,
-                  std::function<std::string()> cluster_id);
+    RemoteStorage(MainCore& core, TransactionCoordinator& transactions, TopicAdmin& topics,
+                  FindPartition find, std::function<std::string()> cluster_id);
 
     void start() { tick(); }
     // Waits for the running calls of the store, so the caller should cancel those first.
@@ -30,11 +35,7 @@ public:
     void serve(const CutCall& call, std::function<void(std::string)> respond);
     void serve(const UploadCall& call);
 
-    // See Uploader::hold_deletion().
-    void hold_deletion(cluster::TopicId id, std::function<void()> proceed) {
-        uploader_.hold_deletion(id, std::move(proceed));
-    }
-
+    MainCore& core() const { return core_; }
     RemoteStatus status() const;
     // Asks the controller for a checkpoint.  Reports an index that only the ids of checkpoints
     // that begin later exceed.  kInvalidArgument: this cluster takes no checkpoints.
@@ -45,6 +46,8 @@ public:
     void take_back(const StatusCallback& done);
     // Deletes the checkpoints of earlier generations, and reports their number.
     void release_earlier(const std::function<void(Result<std::size_t>)>& done);
+    // See topic_restorer.h.
+    void restore_topic(TopicRestoreRequest request, RestoredTopicCallback done);
     // Tests the bucket, and reports a warning or "".
     void check(std::function<void(Result<std::string>)> done);
 
@@ -61,6 +64,10 @@ private:
     void publish_failure(const Error& error);
     // Commits a metadata entry.  `done` gets kClosed if the broker has been closed since.
     void commit_note(cluster::Note note, const StatusCallback& done);
+    // Runs the tasks of the controller.
+    void tick_controller(const BucketClaim& claim);
+    // Ends a pin that no checkpoint needs, or that keeps a nearly full disk from freeing space.
+    void release_pin();
     bool is_checkpoint_due() const;
     void on_checkpoint(const Status& status);
     // Delays the next claim or checkpoint, for longer after each failure.
@@ -69,6 +76,7 @@ private:
     MainCore& core_;
     RemoteContext& remote_;
     TransactionCoordinator& transactions_;
+    TopicAdmin& topics_;
     const std::function<std::string()> cluster_id_;
     Uploader uploader_;
     LocationCheck location_;
@@ -79,6 +87,12 @@ private:
     bool is_claiming_ = false;
     std::shared_ptr<CheckpointWriter> checkpoint_;
     std::shared_ptr<Cleaner> cleaner_;
+    std::shared_ptr<Rewriter> rewriter_;
+    std::shared_ptr<BucketScrubber> scrubber_;
+    std::shared_ptr<HistoryLoader> history_loader_;
+    bool is_releasing_pin_ = false;
+    std::optional<std::uint64_t>
+        voided_since_ms_;  // Every attempt of a checkpoint has failed since.
     std::uint64_t backoff_ms_ = 0;
     std::uint64_t retry_at_ms_ = 0;
     std::uint64_t checks_started_ = 0;

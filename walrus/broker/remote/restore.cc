@@ -5,8 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "walrus/base/crc32c.h"
-#include "walrus/broker/remote/checkpoint_format.h"
 #include "walrus/cluster/member/min_in_sync_restorer.h"
 #include "walrus/cluster/metadata/reassignment.h"
 
@@ -84,33 +82,25 @@ private:
 
 Result<RestoredCluster> load_checkpoint(objectstore::ObjectStore& store, CheckpointId id,
                                         std::uint64_t wall_ms) {
-    const Result<std::string> bytes = store.get(manifest_key(id), {});
-    if (!bytes) return bytes.error();
-    const Result<Manifest> manifest = decode_manifest(*bytes);
+    const Result<Manifest> manifest = read_manifest(store, id);
     if (!manifest) return manifest.error();
-    if (manifest->id != id) return Error{Errc::kCorruption, "the manifest was renamed"};
-    RestoredCluster restored{.checkpoint = id, .checkpoint_ms = manifest->wall_ms};
+    RestoredCluster restored{.checkpoint = id,
+                             .checkpoint_ms = manifest->wall_ms,
+                             .incomplete_count = manifest->incomplete_count,
+                             .incomplete = manifest->incomplete};
     cluster::ClusterData& data = restored.metadata;
     data.applied_index = kRestoredIndex;
     data.next_topic = manifest->next_topic + kRestoreSkipsPartitionIds;
     data.next_producer = manifest->next_producer + kRestoreSkipsProducerIds;
     MetadataBuilder builder(data, wall_ms);
-    for (std::size_t part = 0; part <= manifest->parts.size(); ++part) {
-        const bool is_inline = part == manifest->parts.size();
-        const Result<std::string> content =
-            is_inline ? manifest->entries : store.get(part_key(id, part), {});
-        if (!content) return content.error();
-        if (!is_inline && (content->size() != manifest->parts[part].size_bytes ||
-                           crc32c(as_bytes(*content)) != manifest->parts[part].crc))
-            return Error{Errc::kCorruption,
-                         fmt::format("{} does not match its checksum", part_key(id, part))};
-        auto entries = decode_entries(*content);
-        if (!entries) return entries.error();
-        for (CheckpointEntry& entry : *entries)
-            std::visit([&](auto& each) { builder.add(std::move(each)); }, entry);
-    }
-    const cluster::SetNotes version = cluster::set_version_state(
-        {.current = cluster::kClusterVersion6, .target = cluster::kClusterVersion6});
+    WALRUS_RETURN_IF_ERROR(for_each_entry(store, *manifest, [&](CheckpointEntry entry) {
+        std::visit([&](auto& each) { builder.add(std::move(each)); }, entry);
+    }));
+    const cluster::ClusterVersion lowest = manifest->version >= kCheckpointFormat2
+                                               ? cluster::kClusterVersion8
+                                               : cluster::kClusterVersion6;
+    const cluster::SetNotes version =
+        cluster::set_version_state({.current = lowest, .target = lowest});
     builder.add(CheckpointNote{version.notes.front().name, version.notes.front().text});
     if (const auto fault = cluster::fault_of(data)) return Error{Errc::kCorruption, *fault};
     return restored;
@@ -135,10 +125,8 @@ Result<RestoredCluster> load_requested(objectstore::ObjectStore& store,
                      fmt::format("{} has no checkpoint {}; it has these: {}", store.url(),
                                  remote_name(id), others)};
     Result<RestoredCluster> restored = load_checkpoint(store, id, request.wall_ms);
-    if (restored) return restored;
+    if (restored || !is_unusable(restored.error())) return restored;
     const Errc code = restored.error().code;
-    if (code != Errc::kCorruption && code != Errc::kNotFound && code != Errc::kUnsupported)
-        return restored;
     return Error{code == Errc::kNotFound ? Errc::kCorruption : code,
                  fmt::format("checkpoint {} of {} cannot be used: {}; choose another one with "
                              "--restore-checkpoint (others: {})",
@@ -146,17 +134,6 @@ Result<RestoredCluster> load_requested(objectstore::ObjectStore& store,
 }
 
 }  // namespace
-
-Result<std::vector<CheckpointId>> list_checkpoints(objectstore::ObjectStore& store) {
-    const auto names = objectstore::list_all(store, kCheckpointsFolder);
-    if (!names) return names.error();
-    std::vector<CheckpointId> ids;
-    for (const std::string& name : *names)
-        if (const auto parsed = parse_remote_name(name);
-            parsed && parsed->kind == RemoteName::Kind::kManifest && !parsed->is_unfinished)
-            ids.push_back(parsed->id);
-    return ids;
-}
 
 Result<RestoredCluster> restore_cluster(objectstore::ObjectStore& store,
                                         const RestoreRequest& request) {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "walrus/broker/remote/bucket_owner.h"
+#include "walrus/broker/remote/checkpoint_reader.h"
 
 namespace walrus::broker {
 
@@ -27,12 +28,11 @@ struct RestoredCluster {
     CheckpointId checkpoint = 0;
     std::uint64_t checkpoint_ms = 0;
     cluster::ClusterData metadata = {};
+    std::uint64_t incomplete_count = 0;  // These two are those of the manifest.
+    std::vector<IncompletePartition> incomplete = {};
 };
 
 // These functions block.
-
-// Returns the complete checkpoints, oldest first.
-Result<std::vector<CheckpointId>> list_checkpoints(objectstore::ObjectStore& store);
 
 // Fences the cluster that has written the checkpoint, unless the restore is read-only.  A restore
 // that finds no usable checkpoint fences nothing, and an interrupted one can be repeated.

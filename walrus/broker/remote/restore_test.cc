@@ -83,7 +83,7 @@ TEST_F(Restore, AnOpenTransactionIsAbortedAndThoseAroundItAreWhole) {
 TEST_F(Restore, AGroupFindsTheRecordsThatItHadNotReadAtTheCut) {
     old_.make("t");
     old_.make("out");
-    old_.fill("t", 5);
+    const Texts input = old_.fill("t", 5);
     World& world = old_.world_;
     ASSERT_TRUE(world.commit(world.controller(), "streams", "t", 2));
     bucket_.store.fault_of = [](const std::string& key) {
@@ -94,13 +94,16 @@ TEST_F(Restore, AGroupFindsTheRecordsThatItHadNotReadAtTheCut) {
     ASSERT_TRUE(
         world.run_until([&] { return old_.status().checkpoint_progress.starts_with("waiting"); }));
     const std::string earlier = old_.status().last_checkpoint;
-    const Texts results = old_.fill("out", 3, 2);
+    old_.fill("out", 3, 2);
     ASSERT_TRUE(world.commit(world.controller(), "streams", "t", 5));
     old_.view("t").delete_records(Offset{5}, [](const Status&) {});
     world.run_for(1'000);
     bucket_.set_down(false);
     ASSERT_TRUE(world.run_until([&] { return old_.status().last_checkpoint != earlier; }));
-    EXPECT_EQ(restore({})->committed("out"), results);
+    const auto next = restore({});
+    EXPECT_EQ(next->committed("out"), Texts());
+    EXPECT_EQ(next->topic("t").cursors.at("streams").offset, Offset{2});
+    EXPECT_EQ(next->committed("t"), input);
 }
 
 TEST_F(Restore, ACompactedTopicReturnsWithoutItsReplacedValues) {
@@ -117,7 +120,7 @@ TEST_F(Restore, ACompactedTopicReturnsWithoutItsReplacedValues) {
     const auto next = restore();
     EXPECT_EQ(next->committed("t"), (Texts{"kept=2", "last=1"}));
     for (int i = 0; i < 5; ++i) next->append("t", {"last=2"});
-    ASSERT_TRUE(next->world_.run_until([&] { return !next->topic("t").has_remote_history; }));
+    ASSERT_TRUE(next->world_.run_until([&] { return next->topic("t").compacted.end.value == 9; }));
     next->world_.run_for(500);
     EXPECT_EQ(next->committed("t"), (Texts{"kept=2", "last=2", "last=2"}));
 }
@@ -126,7 +129,7 @@ TEST_F(Restore, RestoredRecordsAreCompactedWithoutNewWrites) {
     old_.make("t", {{"cleanup.policy", "compact"}, {"max.compaction.lag.ms", "8000"}});
     for (const char* text : {"a=1", "a=2"}) old_.append("t", {text});
     ASSERT_NE(old_.checkpoint(), 0U);
-    const auto next = restore();
+    const auto next = restore({});
     EXPECT_EQ(next->committed("t").size(), 2U);
     EXPECT_TRUE(next->world_.run_until([&] { return !next->topic("t").has_remote_history; }));
     next->world_.run_for(500);

@@ -1,6 +1,7 @@
 #include "walrus/broker/remote/tiering_plan.h"
 
 #include <algorithm>
+#include <bit>
 #include <iterator>
 #include <ranges>
 
@@ -54,16 +55,14 @@ Offset merge_start(const LedPartition& partition, std::uint64_t object_bytes) {
     return start;
 }
 
-// The remote log has records that a compaction has removed since.  Later tombstones may be gone as
-// well, so the log cannot be continued.
+}  // namespace
+
 bool is_outdated_by_compaction(const LedPartition& partition) {
     const cluster::Topic& topic = partition.topic;
     return partition.log != nullptr && topic.compacted.companion != 0 &&
            partition.log->compaction_output != topic.compacted.companion &&
            !topic.has_remote_history;
 }
-
-}  // namespace
 
 bool allows_uploads(const ClusterConfigs& configs, const cluster::TopicConfig& config) {
     return configs.setting(config, kCopyDisableConfig) != "true";
@@ -86,12 +85,27 @@ TieringRules tiering_rules(const ClusterConfigs& configs, const cluster::TopicCo
     return rules;
 }
 
+std::uint32_t retention_class(const ClusterConfigs& configs, const cluster::TopicConfig& config) {
+    constexpr std::uint32_t kUnlimitedClass = 100;
+    constexpr std::uint64_t kShortestClassMs = 21'600'000;
+    if (configs.is_compacted(config)) return 0;
+    const cluster::Retention& keep = config.retention;
+    if (keep.max_age_ms == 0) return kUnlimitedClass + (keep == cluster::Retention() ? 1 : 0);
+    return 1 + static_cast<std::uint32_t>(std::bit_width(keep.max_age_ms / kShortestClassMs));
+}
+
+bool belongs_on_disks(const ClusterConfigs& configs, const cluster::TopicConfig& config) {
+    if (!cluster::has_remote_storage(config) || configs.is_compacted(config)) return true;
+    const TieringRules rules = tiering_rules(configs, config);
+    return rules.is_tiered && !rules.local_ms && !rules.local_bytes;
+}
+
 Offset LedPartition::uploaded_end() const {
-    return std::max(topic.log_start_offset(), log == nullptr ? Offset() : log->end());
+    return std::max(topic.retained_start(), log == nullptr ? Offset() : log->end());
 }
 
 Offset LedPartition::stable_uploaded_end() const {
-    return std::max(topic.log_start_offset(), log == nullptr ? Offset() : log->stable_end());
+    return std::max(topic.retained_start(), log == nullptr ? Offset() : log->stable_end());
 }
 
 Offset tiering_goal(const LedPartition& partition, const TieringRules& rules,
@@ -122,7 +136,7 @@ std::optional<UploadRange> plan_upload(const LedPartition& partition, Offset tie
                                        std::optional<UploadGoal> checkpoint,
                                        std::uint64_t object_bytes) {
     const UploadGoal goal = checkpoint.value_or(UploadGoal());
-    const Offset start = partition.topic.log_start_offset();
+    const Offset start = partition.topic.retained_start();
     const Offset stable_end = partition.stable_uploaded_end();
     UploadRange range{.end = std::min(std::max(tiered_end, goal.end), partition.high_watermark),
                       .takes_unstable = checkpoint.has_value()};
@@ -142,8 +156,8 @@ std::optional<UploadRange> plan_upload(const LedPartition& partition, Offset tie
 }
 
 std::optional<cluster::SegmentNumber> plan_offload(const LedPartition& partition,
-                                                   const TieringRules& rules,
-                                                   std::uint64_t wall_ms) {
+                                                   const TieringRules& rules, std::uint64_t wall_ms,
+                                                   bool may_take_last) {
     const cluster::Topic& topic = partition.topic;
     if (!rules.is_tiered || partition.log == nullptr || is_outdated_by_compaction(partition))
         return std::nullopt;
@@ -151,6 +165,7 @@ std::optional<cluster::SegmentNumber> plan_offload(const LedPartition& partition
     cluster::SegmentNumber last_with_records = 0;
     for (const auto& [number, segment] : topic.segments)
         if (segment.length > 0) last_with_records = number;
+    if (may_take_last) last_with_records = topic.last().number;
     const Offset uploaded = partition.log->stable_end();
     std::uint64_t local_bytes = local_size_bytes(partition);
     const std::uint64_t initial_bytes = local_bytes;
@@ -165,7 +180,13 @@ std::optional<cluster::SegmentNumber> plan_offload(const LedPartition& partition
         ++kept;
         if (initial_bytes - local_bytes >= kBytesPerOffload) break;
     }
-    if (kept == topic.segments.begin() || kept->second.base < topic.compacted.end)
+    // Records that were copied back count as sealed when the segment after them was opened.
+    const bool is_output_due =
+        topic.compacted.companion != 0 && uploaded >= kept->second.base &&
+        ((rules.local_ms && wall_ms > kept->second.opened_ms + *rules.local_ms) ||
+         (rules.local_bytes && initial_bytes >= *rules.local_bytes));
+    if ((kept == topic.segments.begin() && !is_output_due) ||
+        kept->second.base < topic.compacted.end)
         return std::nullopt;
     return kept->first;
 }

@@ -24,6 +24,12 @@ struct TieringRules {
 TieringRules tiering_rules(const ClusterConfigs& configs, const cluster::TopicConfig& config);
 // Returns false for a topic with remote.log.copy.disable.
 bool allows_uploads(const ClusterConfigs& configs, const cluster::TopicConfig& config);
+// Partitions share objects only within one class, so that the records of an object expire at
+// about the same time.  Compacted partitions have class 0, and shorter retentions have lower
+// classes.
+std::uint32_t retention_class(const ClusterConfigs& configs, const cluster::TopicConfig& config);
+// Returns true if the configs want all records on the brokers.
+bool belongs_on_disks(const ClusterConfigs& configs, const cluster::TopicConfig& config);
 
 // A partition as its leader sees it.
 struct LedPartition {
@@ -33,10 +39,14 @@ struct LedPartition {
     Offset last_stable = {};
     std::uint64_t open_bytes = 0;
 
-    // These two are at least the log start offset.
+    // These two are at least Topic::retained_start().
     Offset uploaded_end() const;
     Offset stable_uploaded_end() const;
 };
+
+// Returns true if the remote log has records that a compaction has removed since.  Later tombstones
+// may be gone as well, so the log cannot be continued.
+bool is_outdated_by_compaction(const LedPartition& partition);
 
 // The remote log must reach `end`, and its stable extents must reach `stable`.
 struct UploadGoal {
@@ -71,9 +81,10 @@ std::optional<UploadRange> plan_upload(const LedPartition& partition, Offset tie
                                        std::uint64_t object_bytes);
 
 // Returns the first segment to keep, if earlier ones are uploaded and past their local retention.
+// With `may_take_last`, the caller stores the producer state, so no sealed segment has to stay.
 std::optional<cluster::SegmentNumber> plan_offload(const LedPartition& partition,
-                                                   const TieringRules& rules,
-                                                   std::uint64_t wall_ms);
+                                                   const TieringRules& rules, std::uint64_t wall_ms,
+                                                   bool may_take_last = false);
 // Returns the log start offset that retention.bytes and walrus.retention.records require of the
 // remote history.
 Offset size_retention_start(const LedPartition& partition);

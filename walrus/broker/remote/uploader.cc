@@ -4,16 +4,34 @@
 #include <utility>
 
 #include "walrus/broker/partition/partition_trim.h"
+#include "walrus/broker/remote/lost_ranges.h"
 #include "walrus/broker/remote/object_commit.h"
+#include "walrus/broker/shards/shard_client.h"
+#include "walrus/cluster/metadata/topics/pin.h"
 
 namespace walrus::broker {
 namespace {
 
 constexpr std::uint64_t kCompactionHoldMs = 60'000;
-constexpr std::uint64_t kDeletionHoldMs = 20'000;
-constexpr std::uint64_t kGoalNoticeMs = 300;
 constexpr std::uint64_t kOwnershipCacheMs = 60'000;
 constexpr std::uint64_t kLongestUploadBackoffMs = 30'000;
+
+// Returns the encoded producer table at the start of the open segment, or "" if it has changed
+// since or is too large.
+std::string producer_state_before(const Core& core, const cluster::SegmentKey& open) {
+    const cluster::Topic* const topic = core.topic(open.topic);
+    const cluster::ProducerTable* const table =
+        topic == nullptr ? nullptr : core.member->producers(open.topic);
+    if (table == nullptr || topic->last().number != open.segment) return "";
+    const Offset base = topic->last().base;
+    const records::TransactionLedger& ledger = table->transactions();
+    if (!ledger.open.empty() || (!ledger.aborted.empty() && ledger.aborted.back().marker >= base))
+        return "";
+    for (const auto& [id, producer] : table->producers())
+        if (producer.window.back().offset >= base) return "";
+    const std::string state = table->encode();
+    return state.size() <= cluster::kMaxProducerStateBytes ? state : "";
+}
 
 }  // namespace
 
@@ -21,6 +39,7 @@ Uploader::Uploader(MainCore& core, FindPartition find)
     : core_(core),
       remote_(*core.options.remote),
       find_(std::move(find)),
+      recaller_(core),
       offloader_(core),
       jobs_(core.loop, remote_.options().run_upload) {}
 
@@ -29,14 +48,15 @@ void Uploader::close() {
     jobs_.stop();
     offloader_.close();
     claim_.reset();
-    release_deletions();
     remote_.holds_compaction = false;
 }
 
 void Uploader::tick(std::optional<BucketClaim> claim) {
     if (std::exchange(claim_, claim) != claim) owner_until_ms_ = retry_at_ms_ = 0;
+    if (const cluster::Index pin = cluster::current_pin(core_.state().data());
+        pin != pin_ && std::exchange(pin_, pin) != 0)
+        next_pass_ms_ = 0;
     update_compaction_hold();
-    release_deletions();
     if (!claim_) offloader_.resume(claim_);
     if (pass_next_ || core_.loop.now_ms() < next_pass_ms_) return resume();
     pass_next_ = 0;
@@ -52,8 +72,15 @@ std::optional<LedPartition> Uploader::view_of(cluster::TopicId id) const {
     if (topic == nullptr || partition == nullptr || !core_.leads(*topic)) return std::nullopt;
     const ReadableOffsets offsets = partition->readable_offsets();
     if (!offsets.stable) return std::nullopt;
-    return LedPartition{*topic, core_.state().data().remote_log(id), offsets.high_watermark,
-                        *offsets.stable, offsets.open_bytes};
+    // A trim raises the last stable offset, also past a transaction that is open among the pinned
+    // records.
+    Offset stable = *offsets.stable;
+    if (stable == topic->deferred_trim) {
+        const auto goal = goals_.find(id);
+        stable = goal == goals_.end() ? Offset() : std::min(stable, goal->second.stable);
+    }
+    return LedPartition{*topic, core_.state().data().remote_log(id), offsets.high_watermark, stable,
+                        offsets.open_bytes};
 }
 
 std::optional<UploadRange> Uploader::plan(const LedPartition& partition) const {
@@ -81,13 +108,11 @@ void Uploader::consider(cluster::TopicId id) {
     const std::optional<LedPartition> partition = view_of(id);
     if (!partition || !plan(*partition)) return drop_goal(id);
     queued_.insert(id);
-    compacted_goals_.contains(id) ? queue_.push_front(id) : queue_.push_back(id);
+    queues_[retention_class(core_.configs, partition->topic.config)].push_back(id);
 }
 
 void Uploader::drop_goal(cluster::TopicId id) {
-    if (goals_.erase(id) > 0)
-        needed_until_ms_[id] =
-            core_.loop.now_ms() + kGoalNoticeMs + core_.state().data().topics.size() / 50;
+    goals_.erase(id);
     if (compacted_goals_.erase(id) > 0) update_compaction_hold();
 }
 
@@ -104,30 +129,8 @@ void Uploader::end_cut() {
 }
 
 void Uploader::update_compaction_hold() {
-    remote_.holds_compaction =
-        (running_cuts_ > 0 || !compacted_goals_.empty()) && core_.loop.now_ms() < hold_until_ms_;
-}
-
-bool Uploader::is_needed_by_checkpoint(cluster::TopicId id) const {
-    const auto reached = needed_until_ms_.find(id);
-    return claim_ && backoff_ms_ == 0 &&
-           (running_cuts_ > 0 || goals_.contains(id) ||
-            (reached != needed_until_ms_.end() && core_.loop.now_ms() < reached->second));
-}
-
-void Uploader::hold_deletion(cluster::TopicId id, std::function<void()> proceed) {
-    if (!is_needed_by_checkpoint(id)) return proceed();
-    held_deletions_.push_back({id, core_.loop.now_ms() + kDeletionHoldMs, std::move(proceed)});
-    if (queued_.contains(id)) queue_.push_front(id);  // next_task() skips its other entry.
-}
-
-void Uploader::release_deletions() {
-    for (HeldDeletion& held : std::exchange(held_deletions_, {})) {
-        if (is_needed_by_checkpoint(held.id) && core_.loop.now_ms() < held.deadline_ms)
-            held_deletions_.push_back(std::move(held));
-        else
-            held.proceed();
-    }
+    remote_.holds_compaction = (running_cuts_ > 0 || !compacted_goals_.empty()) &&
+                               (pin_ != 0 || core_.loop.now_ms() < hold_until_ms_);
 }
 
 void Uploader::continue_pass() {
@@ -142,9 +145,7 @@ void Uploader::continue_pass() {
         return core_.later([this] { continue_pass(); }, 1);
     }
     pass_next_.reset();
-    std::erase_if(needed_until_ms_, [now_ms = core_.loop.now_ms()](const auto& each) {
-        return each.second <= now_ms;
-    });
+    recaller_.end_pass();
     offloader_.end_pass();
     offloader_.resume(claim_);
     lag_bytes_ = pass_lag_bytes_;
@@ -153,6 +154,21 @@ void Uploader::continue_pass() {
 }
 
 void Uploader::visit(const cluster::Topic& topic) {
+    if (!core_.leads(topic)) return;
+    const cluster::ClusterData& data = core_.state().data();
+    if (topic.deferring_pin != 0 && topic.deferring_pin != cluster::pin_of(data, topic))
+        core_.trims->add({.topic = topic.id}, [](const Status&) {});
+    if (claim_) recaller_.visit(topic, *claim_);
+    // No checkpoint will replace the records that a compaction has removed.
+    if (claim_ && is_outdated_by_compaction({topic, data.remote_log(topic.id)}) &&
+        (remote_.options().checkpoint_interval_ms == 0 ||
+         !allows_uploads(core_.configs, topic.config)) &&
+        !goals_.contains(topic.id) && lost_ranges_end(data, topic) == Offset())
+        core_.later([this, id = topic.id] {
+            if (core_.member != nullptr)
+                core_.member->propose(cluster::ForgetExtents{.from = {{id, Offset()}}},
+                                      [](const auto&) {});
+        });
     if (!topic.has_remote_history && !cluster::has_remote_storage(topic.config)) return;
     const std::optional<LedPartition> partition = view_of(topic.id);
     if (!partition) return;
@@ -164,9 +180,52 @@ void Uploader::visit(const cluster::Topic& topic) {
     const TieringRules rules = tiering_rules(core_.configs, topic.config);
     if (!rules.is_tiered) return;
     pass_lag_bytes_ += upload_lag_bytes(*partition);
-    if (const auto first_kept = plan_offload(*partition, rules, core_.loop.wall_ms()))
-        offloader_.add({topic.id, *first_kept, cluster::cleanup_condition(core_.state(), topic)});
+    apply_local_retention(*partition, rules);
     consider(topic.id);
+}
+
+void Uploader::apply_local_retention(const LedPartition& partition, const TieringRules& rules) {
+    constexpr std::uint64_t kRolloverSpacingMs =
+        50;  // It bounds the rollovers of the whole cluster.
+    const cluster::Topic& topic = partition.topic;
+    const std::uint64_t wall_ms = core_.loop.wall_ms();
+    cluster::OffloadSegments command{topic.id, 0, cluster::cleanup_condition(core_.state(), topic)};
+    if (const auto first_kept = plan_offload(partition, rules, wall_ms)) {
+        command.first_kept = *first_kept;
+        return offloader_.add(command);
+    }
+    const cluster::Segment& open = topic.last();
+    const std::uint64_t age_ms = wall_ms - std::min(wall_ms, open.opened_ms);
+    if (!claim_ || !rules.local_ms ||
+        age_ms <= std::max({*rules.local_ms, remote_.options().min_quiet_ms,
+                            kRolloverSpacingMs * core_.state().data().topics.size()}))
+        return;
+    const cluster::SegmentKey key{topic.id, open.number};
+    if (partition.high_watermark > open.base) {
+        // A rollover frees nothing while the uploads lag.
+        if (partition.stable_uploaded_end() < open.base) return;
+        return core_.shard_of(topic.id).request<bool>(
+            [](bool) {},
+            [key](ShardBroker& shard, const auto& reply) {
+                if (shard.core().topic(key.topic) != nullptr)
+                    shard.core().member->roll_over(key.topic);
+                reply(true);
+            });
+    }
+    if (core_.state().cluster_version() < cluster::kClusterVersion8 ||
+        plan_offload(partition, rules, wall_ms, true) != open.number)
+        return;
+    command.first_kept = open.number;
+    core_.shard_of(topic.id).request<std::string>(
+        [this, command](std::string state) mutable {
+            if (state.empty() || core_.member == nullptr) return;
+            command.producer_state = std::move(state);
+            offloader_.add(command);
+            if (!pass_next_) offloader_.resume(claim_);
+        },
+        [key](ShardBroker& shard, const auto& reply) {
+            reply(producer_state_before(shard.core(), key));
+        });
 }
 
 // --- uploading ---
@@ -190,14 +249,21 @@ void Uploader::resume() {
     if (core_.member == nullptr || !claim_ || pass_next_ || running_cuts_ > 0 ||
         core_.loop.now_ms() < retry_at_ms_)
         return;
-    if (queue_.empty()) {
+    if (queued_.empty()) {
         if (running_uploads_ == 0 && filler_ == nullptr && !is_checking_owner_)
             remote_.forget("upload");
         return;
     }
     if (!is_owner()) return;
     if (filler_ != nullptr || running_uploads_ >= remote_.options().parallel_uploads) return;
-    std::optional<UploadTask> task = next_task();
+    // The classes take turns, but compactions wait for the uploads of class 0.
+    std::optional<UploadTask> task;
+    while (!task && !queues_.empty()) {
+        const auto next = queues_.upper_bound(filled_class_);
+        filled_class_ =
+            (next == queues_.end() || queues_.contains(0) ? queues_.begin() : next)->first;
+        task = next_task();
+    }
     if (!task) return;
     filler_ = std::make_shared<ObjectFiller>(
         core_, jobs_, remote_.options().object_bytes, [this] { return next_task(); },
@@ -206,10 +272,12 @@ void Uploader::resume() {
 }
 
 std::optional<UploadTask> Uploader::next_task() {
-    while (!queue_.empty()) {
-        const cluster::TopicId id = queue_.front();
-        queue_.pop_front();
-        if (queued_.erase(id) == 0) continue;
+    while (queues_.contains(filled_class_)) {
+        std::deque<cluster::TopicId>& queue = queues_.at(filled_class_);
+        const cluster::TopicId id = queue.front();
+        queue.pop_front();
+        if (queue.empty()) queues_.erase(filled_class_);
+        queued_.erase(id);
         const std::optional<LedPartition> partition = view_of(id);
         const std::optional<UploadRange> range = partition ? plan(*partition) : std::nullopt;
         if (!range) {

@@ -14,6 +14,7 @@
 #include "walrus/broker/remote/object_filler.h"
 #include "walrus/broker/remote/offloader.h"
 #include "walrus/broker/remote/remote_context.h"
+#include "walrus/broker/remote/upkeep/recaller.h"
 #include "walrus/broker/text/records.h"
 
 namespace walrus::broker {
@@ -31,15 +32,14 @@ public:
     void resume();
 
     // These two bracket the cut of a checkpoint.  From then until the compacted partitions have
-    // reached their goals, no compaction starts.  A slow bucket ends the hold after a minute.
+    // reached their goals, no compaction starts.  The hold ends with the pin, but not before a
+    // minute has passed.
     void begin_cut();
     void end_cut();
-    // Calls `proceed` when the running checkpoint no longer needs the partition's records.  It
-    // waits at most 20 s, and not at all while uploads fail.
-    void hold_deletion(cluster::TopicId id, std::function<void()> proceed);
 
     std::uint64_t lag_bytes() const { return lag_bytes_; }
     std::size_t waiting_partitions() const { return queued_.size() + uploading_.size(); }
+    const Recaller& recaller() const { return recaller_; }
     void close();
 
 private:
@@ -50,16 +50,17 @@ private:
     void consider(cluster::TopicId id);
     void drop_goal(cluster::TopicId id);
     void update_compaction_hold();
-    bool is_needed_by_checkpoint(cluster::TopicId id) const;
-    // Continues the deletions whose hold has ended.
-    void release_deletions();
 
     void continue_pass();
     void visit(const cluster::Topic& topic);
+    // Offloads the segments that are due, and rolls over an open segment that is older than the
+    // local retention.
+    void apply_local_retention(const LedPartition& partition, const TieringRules& rules);
     // Returns true if the bucket was recently found to be this cluster's.  Starts a check, which
     // calls resume(), if that is not so.
     bool is_owner();
 
+    // Returns the next task of the class that is being filled.
     std::optional<UploadTask> next_task();
     void upload(FilledObject object);
     void finish(const std::vector<cluster::TopicId>& partitions, Result<cluster::ObjectId> object);
@@ -73,22 +74,17 @@ private:
     std::set<cluster::TopicId> compacted_goals_;
     std::uint32_t running_cuts_ = 0;
     std::uint64_t hold_until_ms_ = 0;
-    std::deque<cluster::TopicId> queue_;
+    std::map<std::uint32_t, std::deque<cluster::TopicId>> queues_;  // By retention class.
+    std::uint32_t filled_class_ = 0;  // The class of the latest object.
     std::set<cluster::TopicId> queued_;
     std::set<cluster::TopicId> uploading_;
-    struct HeldDeletion {
-        cluster::TopicId id;
-        std::uint64_t deadline_ms;
-        std::function<void()> proceed;
-    };
-    std::vector<HeldDeletion> held_deletions_;
-    // The controller needs some time to see that a goal was reached.
-    std::map<cluster::TopicId, std::uint64_t> needed_until_ms_;
+    Recaller recaller_;
     Offloader offloader_;
     std::shared_ptr<ObjectFiller> filler_;  // Only one object is filled at a time.
     std::uint32_t running_uploads_ = 0;
 
     std::optional<cluster::TopicId> pass_next_;  // It is set during a pass.
+    cluster::Index pin_ = 0;                     // A pass follows the end of each pin.
     std::uint64_t next_pass_ms_ = 0;
     std::uint64_t pass_lag_bytes_ = 0;
     std::uint64_t lag_bytes_ = 0;

@@ -25,6 +25,7 @@ public:
     // Returns the partition, or a stand-in that fails every call if it has been deleted.
     ClusterPartition& partition(cluster::TopicId id) const;
     Core& core() const { return core_; }
+    Compactor& compactor() { return compactor_; }
     // Fails all pending and later calls.
     void close();
 

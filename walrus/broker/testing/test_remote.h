@@ -26,6 +26,25 @@ struct TestBucket {
                                  .reservation_timeout_ms = 5'000});
         return all;
     }
+    // Returns options with checkpoints only on request, after `change` has adapted them.
+    ClusterBrokerOptions options_with(const std::function<void(RemoteOptions&)>& change) {
+        ClusterBrokerOptions all = options(3'600'000);
+        RemoteOptions remote = all.remote->options();
+        change(remote);
+        all.remote = std::make_shared<RemoteContext>(store, remote);
+        return all;
+    }
+    // Rejects the requests for keys with this prefix.
+    void reject(const std::string& prefix) {
+        using Fault = testing::MemoryObjectStore::Fault;
+        store.fault_of = [prefix](const std::string& key) {
+            return key.starts_with(prefix) ? Fault::kRejected : Fault::kNone;
+        };
+    }
+    bool has_text(const std::string& text) const {
+        return std::ranges::any_of(
+            objects, [&](const auto& each) { return each.second.find(text) != std::string::npos; });
+    }
     void set_down(bool is_down) {
         using Fault = testing::MemoryObjectStore::Fault;
         store.fault_of = [is_down](const auto&) {
@@ -74,6 +93,23 @@ public:
     bool await_offload(const std::string& name, std::uint64_t local_start) {
         return world_.run_until(
             [&] { return view(name).info().local_start_offset.value >= local_start; });
+    }
+    bool await_return(const std::string& name) {
+        return world_.run_until([&] { return !topic(name).has_remote_history; });
+    }
+    bool purge(const std::string& name, std::uint64_t start) {
+        view(name).delete_records(Offset{start}, [](const Status&) {});
+        return world_.run_until([&] { return topic(name).log_start_offset().value == start; },
+                                2'000);
+    }
+    Result<RestoredTopic> restore_topic(TopicRestoreRequest request) {
+        std::optional<Result<RestoredTopic>> result;
+        world_[world_.running().back()].remote_storage()->restore_topic(
+            std::move(request),
+            [&](Result<RestoredTopic> restored) { result = std::move(restored); });
+        WALRUS_ASSERT(world_.run_until([&] { return result.has_value(); }));
+        world_.run_for(200);
+        return *result;
     }
     RemoteStatus status() { return world_[world_.controller()].remote_storage()->status(); }
     // Returns a checkpoint that began after this call, or 0 if none completes.

@@ -241,11 +241,16 @@ bool ClusterConfigs::allows_deletion(const cluster::TopicConfig& config) const {
 }
 
 cluster::TopicConfig ClusterConfigs::with_cleanup_defaults(cluster::TopicConfig config) const {
+    std::string overflow = ";";
     for (const char* name : {"cleanup.policy", "delete.retention.ms", "min.compaction.lag.ms"}) {
         const std::optional<std::string_view> value = default_of(config, name);
         const bool is_added = value && config.settings.emplace(name, *value).second;
-        if (is_added && cluster::fault_of(config) != nullptr) config.settings.erase(name);
+        if (!is_added || cluster::fault_of(config) == nullptr) continue;
+        config.settings.erase(name);
+        overflow += fmt::format("{}={};", name, *value);
     }
+    // The inherited defaults do not count towards the limit.  A topic that has them keeps them.
+    if (overflow.size() > 1) config.settings.try_emplace(cluster::kDefaultsSetting, overflow);
     return config;
 }
 

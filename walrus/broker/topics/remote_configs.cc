@@ -60,7 +60,9 @@ Status check_remote_configs(const Core& core, const cluster::TopicConfig* before
                             const cluster::TopicConfig& config) {
     const bool was_enabled = before != nullptr && cluster::has_remote_storage(*before);
     if (!cluster::has_remote_storage(config)) {
-        if (!was_enabled || core.configs.setting(config, kDeleteOnDisableConfig) == "true")
+        // From cluster version 8 on, the records are copied back instead of being deleted.
+        if (!was_enabled || core.state().cluster_version() >= cluster::kClusterVersion8 ||
+            core.configs.setting(config, kDeleteOnDisableConfig) == "true")
             return {};
         return Error{Errc::kInvalidArgument,
                      "config remote.storage.enable: turning it off deletes the records that are "

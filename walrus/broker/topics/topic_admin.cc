@@ -103,6 +103,22 @@ void TopicAdmin::create(TopicSpec spec, bool validate_only, StatusCallback done)
     enqueue(std::move(request));
 }
 
+void TopicAdmin::restore(TopicSpec spec, cluster::TopicRestore source,
+                         std::function<void(Result<cluster::TopicId>)> done) {
+    Request request{.name = spec.name, .restore = std::move(source)};
+    request.done = [this, name = spec.name, number = last_number_ + 1,
+                    done = std::move(done)](const Status& status) {
+        if (!status) return done(status.error());
+        const cluster::TopicRecord* const record = cluster::find_record(core_.state().data(), name);
+        if (record == nullptr || record->created_by != number) return done(no_topic(name));
+        done(record->id);
+    };
+    request.attempt = [this, spec = std::move(spec)](Request& each) {
+        attempt_creation(each, spec);
+    };
+    enqueue(std::move(request));
+}
+
 void TopicAdmin::attempt_creation(Request& request, const TopicSpec& spec) {
     if (const cluster::Topic* const first = core_.find(spec.name, 0)) {
         request.topic = first->id;
@@ -113,6 +129,7 @@ void TopicAdmin::attempt_creation(Request& request, const TopicSpec& spec) {
     if (!command) return refuse(request, command.error());
     auto segments = place(request, command->config, command->growth, 0);
     if (!segments) return retry(request, segments.error());
+    command->restore = request.restore;
     command->segments = *std::move(segments);
     if (core_.state().cluster_version() < cluster::kClusterVersion7)
         return propose(request, legacy_create(core_, *command));

@@ -36,6 +36,9 @@ public:
     void create(TopicSpec spec, bool validate_only, StatusCallback done);
     void change(std::string_view name, TopicChange change, StatusCallback done);
     void remove(std::string_view name, StatusCallback done);
+    // Creates a topic that stays hidden until its restore has finished, and reports its id.
+    void restore(TopicSpec spec, cluster::TopicRestore source,
+                 std::function<void(Result<cluster::TopicId>)> done);
 
 private:
     struct Request {
@@ -50,6 +53,7 @@ private:
         cluster::TopicGrowth growth = {};  // Of the latest attempt.
         bool is_in_doubt = false;          // An attempt has timed out, and may still be applied.
         bool was_retried = false;
+        std::optional<cluster::TopicRestore> restore = {};
     };
 
     // Returns partition 0 of a topic that clients can see, or null.

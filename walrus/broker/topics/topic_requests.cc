@@ -85,7 +85,10 @@ Result<cluster::ConfigChange> plan_configs(const Core& core, const cluster::Topi
     if (!config) return config.error();
     WALRUS_RETURN_IF_ERROR(check_rotation(core.state(), *config));
     WALRUS_RETURN_IF_ERROR(check_remote_configs(core, &first.config, *config));
-    if (core.configs.is_compacted(first.config) && cluster::has_remote_storage(first.config) &&
+    if ((core.state().cluster_version() < cluster::kClusterVersion8 ||
+         !core.configs.is_compacted(*config)) &&
+        core.configs.setting(*config, kDeleteOnDisableConfig) == "true" &&
+        core.configs.is_compacted(first.config) && cluster::has_remote_storage(first.config) &&
         !cluster::has_remote_storage(*config) &&
         std::ranges::any_of(
             cluster::partitions_named(core.state().data(), first.name),

@@ -64,9 +64,16 @@ void TransactionCoordinator::hold_commits(std::optional<std::uint64_t> hold_ms, 
         [this, alive = scope_.token(), done = std::move(done)](const Status& status) {
             if (!status || alive.expired() || !is_coordinator() || stage_ == Stage::kLoading)
                 return done(ErrorCode::kNotCoordinator, 0);
-            if (committing_ > 0) return done(ErrorCode::kConcurrentTransactions, 0);
-            done(ErrorCode::kNone, std::max(epoch_, last_commit_));
+            done(committing_ > 0 ? ErrorCode::kConcurrentTransactions : ErrorCode::kNone,
+                 std::max(epoch_, last_commit_));
         });
+}
+
+std::vector<const Transaction*> TransactionCoordinator::committing() const {
+    std::vector<const Transaction*> found;
+    for (const auto& [name, active] : active_)
+        if (active.stored.state == TransactionState::kCommitting) found.push_back(&active.stored);
+    return found;
 }
 
 void TransactionCoordinator::abort_in_partition(const Transactor& who, const TopicPartition& place,

@@ -85,6 +85,8 @@ public:
     // the delay, and no value leaves it unchanged.  No transaction has committed between two
     // results with the same stamp.  kConcurrentTransactions: a commit is in progress.
     void hold_commits(std::optional<std::uint64_t> hold_ms, Stamped done);
+    // Returns the transactions whose commit is in progress.  The pointers last until the next call.
+    std::vector<const Transaction*> committing() const;
     TransactionStats stats() const;
 
     // The remaining methods work on every broker, from the metadata that it has applied.

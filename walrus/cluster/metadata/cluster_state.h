@@ -54,6 +54,7 @@ struct ClusterData {
     SnapshotMap<TopicId, RemoteLog> remote_logs;
     SnapshotMap<ObjectId, StoredObject> objects;
     SnapshotMap<std::string, TopicRecord> topic_records;  // By topic name.
+    std::map<TopicId, TopicRestore> topic_restores;       // By TopicRecord::id.
     // The partitions that accepted commands have yet to create.  Follows from `topic_records`.
     std::uint64_t reserved_partitions = 0;
     ObjectTotals object_totals;                             // Follows from `objects`.

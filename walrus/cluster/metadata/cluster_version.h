@@ -35,8 +35,9 @@ inline constexpr ClusterVersion kClusterVersion4 = 4;
 inline constexpr ClusterVersion kClusterVersion5 = 5;
 inline constexpr ClusterVersion kClusterVersion6 = 6;
 inline constexpr ClusterVersion kClusterVersion7 = 7;
+inline constexpr ClusterVersion kClusterVersion8 = 8;
 // The highest version that this build supports.
-inline constexpr ClusterVersion kMaxClusterVersion = kClusterVersion7;
+inline constexpr ClusterVersion kMaxClusterVersion = kClusterVersion8;
 
 // The content of the metadata entry "cluster/version".
 struct VersionState {

@@ -304,6 +304,7 @@ struct SetCompacted {
     TopicId expect_companion = 0;
     Compacted compacted = {};
     Index config_version = 0;  // See cleanup_condition() in topics/topic_lookup.h.
+    bool is_copy = false;      // No committed record was removed.  It needs cluster version 8.
 
     bool operator==(const SetCompacted&) const = default;
 };
@@ -332,6 +333,9 @@ struct ExtentMove {
     TopicId topic = 0;
     Extent extent = {};
     std::uint32_t position = 0;
+    // If it is set, the copy is this extent, which lacks deleted records at the start.  It needs
+    // cluster version 8.
+    std::optional<Extent> trimmed = {};
 
     bool operator==(const ExtentMove&) const = default;
 };
@@ -358,7 +362,8 @@ struct ForgetObjects {
 struct OffloadSegments {
     TopicId topic = 0;
     SegmentNumber first_kept = 0;
-    Index config_version = 0;  // See cleanup_condition() in topics/topic_lookup.h.
+    Index config_version = 0;         // See cleanup_condition() in topics/topic_lookup.h.
+    std::string producer_state = {};  // See Topic.  It needs cluster version 8.
 
     bool operator==(const OffloadSegments&) const = default;
 };
@@ -383,6 +388,8 @@ struct AddTopic {
     TopicGrowth growth = {};
     FirstSegments segments = {};   // They must include that of partition 0.
     std::uint32_t max_topics = 0;  // The command is rejected if the cluster has so many.
+    // If it is set, the topic stays hidden until RestoreHistory ends.  It needs cluster version 8.
+    std::optional<TopicRestore> restore = {};
 
     bool operator==(const AddTopic&) const = default;
 };
@@ -432,13 +439,39 @@ struct ConvertTopic {
     bool operator==(const ConvertTopic&) const = default;
 };
 
+// Adjacent stable extents that go before the remote history of a restored partition.
+struct HistorySlice {
+    TopicId topic = 0;
+    Offset start = {};  // The log start offset when all slices have been added.
+    std::vector<Extent> extents = {};
+    Offset compacted_end = {};  // These two are as in RemoteLog.  Those of the first slice apply.
+    std::vector<records::AbortedRange> aborted = {};
+
+    bool operator==(const HistorySlice&) const = default;
+};
+
+// Adds records and the positions of groups to a topic that is being restored.  It is safe to
+// repeat or delay, and needs cluster version 8.
+struct RestoreHistory {
+    TopicId topic = 0;
+    Index fence_version = 0;  // The checkpoint existed after this version of kCleanupFenceNote.
+    std::vector<HistorySlice> slices = {};
+    std::map<ObjectId, std::uint32_t> object_bytes = {};  // The size of each object in `slices`.
+    std::vector<CursorCommit> offsets = {};
+    std::vector<Note> notes = {};  // The states of share groups.
+    bool is_last = false;          // Clients see the topic afterwards.
+    bool abandons = false;  // The command only deletes the topic, provided that it is still hidden.
+
+    bool operator==(const RestoreHistory&) const = default;
+};
+
 using CommandBody =
     std::variant<UpsertNode, SetNodeState, CreateTopic, UpdateTopic, DeleteTopic, SealAndOpen,
                  BeginSeal, Seal, UncleanSeal, OpenSegment, ChangeReplicas, DropSegments,
                  AcquireCursor, CommitCursors, DeleteCursor, InitProducer, ExpireProducers,
                  TrimTopics, SetNotes, Settle, SetCompacted, ChangeOffsets, ReserveObject,
                  CommitObject, ForgetObjects, OffloadSegments, ForgetExtents, AddTopic, AlterTopic,
-                 RemoveTopic, ContinueTopic, ConvertTopic>;
+                 RemoveTopic, ContinueTopic, ConvertTopic, RestoreHistory>;
 // The first so many of them.
 inline constexpr std::size_t kCommandsOfVersion1 = 17;
 inline constexpr std::size_t kCommandsOfVersion2 = 18;

@@ -15,9 +15,23 @@ bool has_config_version(const CommandBody& body) {
            });
 }
 
+bool needs_backup_version(const CommandBody& body) {
+    if (const auto* set = std::get_if<SetCompacted>(&body))
+        return set->is_copy || set->compacted.uncompacted_from;
+    if (const auto* move = std::get_if<OffloadSegments>(&body))
+        return !move->producer_state.empty();
+    if (const auto* add = std::get_if<AddTopic>(&body)) return add->restore.has_value();
+    if (const auto* commit = std::get_if<CommitObject>(&body))
+        return std::ranges::any_of(commit->moves, [](const ExtentMove& move) {
+            return move.trimmed || move.extent.origin != 0;
+        });
+    return std::holds_alternative<RestoreHistory>(body);
+}
+
 }  // namespace
 
 std::string encode(const Command& command) {
+    if (needs_backup_version(command.body)) return wire::encode(kBackupCommandVersion, command);
     return wire::encode(
         has_config_version(command.body) ? kConditionalCommandVersion : kCommandVersion, command);
 }
@@ -27,7 +41,7 @@ std::string encode(const CommandResult& result) {
 }
 
 Result<Command> decode_command(Bytes bytes) {
-    return wire::decode<Command>(1, kConditionalCommandVersion, bytes, "command");
+    return wire::decode<Command>(1, kBackupCommandVersion, bytes, "command");
 }
 
 CommandId peek_command_id(Bytes bytes) {

@@ -62,6 +62,13 @@ std::vector<CommandBody> one_of_each() {
         RemoveTopic{3},
         ContinueTopic{3, {{4, next}}},
         ConvertTopic{3, 4, {}},
+        RestoreHistory{3,
+                       4,
+                       {{3, Offset{1}, {{.origin = 2}}, Offset{5}, {{6}}}},
+                       {{7, 8}},
+                       {{3, "g"}},
+                       {{"n", "t"}},
+                       true},
     };
 }
 

@@ -171,6 +171,8 @@ struct Compacted {
     Offset base = {};       // Stands at the companion's offset 0.
     Offset end = {};
     std::vector<TombstoneAge> tombstones = {};  // Ascending.
+    // If it is set, the records from this offset on were only copied, so their keys may repeat.
+    std::optional<Offset> uncompacted_from = {};
 
     bool operator==(const Compacted&) const = default;
 };
@@ -194,12 +196,20 @@ struct Topic {
     Compacted compacted = {};
     // The offsets from `trimmed` or compacted.end up to first().base are only in the remote log.
     bool has_remote_history = false;
+    // The records below this offset are deleted for clients, but kept for a checkpoint
+    // (topics/pin.h).
+    Offset deferred_trim = {};
+    Index deferring_pin = 0;  // It is 0 unless a trim is deferred.
+    // The encoded producer table at first().base, if every sealed record has been offloaded.
+    std::string producer_state = {};
 
     const Segment& first() const { return segments.begin()->second; }
     const Segment& last() const { return segments.rbegin()->second; }
     Segment& last() { return segments.rbegin()->second; }
     const Segment* segment(SegmentNumber number) const;
-    Offset log_start_offset() const {
+    Offset log_start_offset() const { return std::max(deferred_trim, retained_start()); }
+    // Returns the first offset that a checkpoint can still read.
+    Offset retained_start() const {
         if (compacted.companion != 0) return std::max(trimmed, compacted.base);
         return has_remote_history ? trimmed : std::max(trimmed, first().base);
     }

@@ -82,6 +82,7 @@ void fields(Io& io, Like<Io, TombstoneAge>& v) {
 template <class Io>
 void fields(Io& io, Like<Io, Compacted>& v) {
     io(v.companion, v.base, v.end, v.tombstones);
+    if (io.version() >= 8) io(v.uncompacted_from);
 }
 template <class Io>
 void fields(Io& io, Like<Io, Topic>& v) {
@@ -89,11 +90,13 @@ void fields(Io& io, Like<Io, Topic>& v) {
     if (io.version() >= 2) io(v.trimmed);
     if (io.version() >= 4) io(v.compacted);
     if (io.version() >= 6) io(v.has_remote_history);
+    if (io.version() >= 8) io(v.deferred_trim, v.deferring_pin, v.producer_state);
 }
 template <class Io>
 void fields(Io& io, Like<Io, Extent>& v) {
     io(v.base, v.end, v.object, v.position, v.batch_bytes, v.index_bytes, v.leader_epoch);
     io(v.latest_ms, v.uploaded_ms, v.is_stable);
+    if (io.version() >= 8) io(v.origin);
 }
 template <class Io>
 void fields(Io& io, Like<Io, RemoteLog>& v) {
@@ -233,6 +236,7 @@ template <class Io>
 void fields(Io& io, Like<Io, SetCompacted>& v) {
     io(v.topic, v.expect_companion, v.compacted);
     if (io.version() >= 5) io(v.config_version);
+    if (io.version() >= 8) io(v.is_copy);
 }
 template <class Io>
 void fields(Io& io, Like<Io, ReserveObject>& v) {
@@ -245,6 +249,7 @@ void fields(Io& io, Like<Io, RemoteAppend>& v) {
 template <class Io>
 void fields(Io& io, Like<Io, ExtentMove>& v) {
     io(v.topic, v.extent, v.position);
+    if (io.version() >= 8) io(v.trimmed);
 }
 template <class Io>
 void fields(Io& io, Like<Io, CommitObject>& v) {
@@ -258,6 +263,7 @@ template <class Io>
 void fields(Io& io, Like<Io, OffloadSegments>& v) {
     io(v.topic, v.first_kept);
     if (io.version() >= 5) io(v.config_version);
+    if (io.version() >= 8) io(v.producer_state);
 }
 template <class Io>
 void fields(Io& io, Like<Io, ForgetExtents>& v) {
@@ -273,8 +279,22 @@ void fields(Io& io, Like<Io, TopicRecord>& v) {
     io(v.growth, v.prepared_count, v.outdated_count, v.replication_change, v.is_deleting);
 }
 template <class Io>
+void fields(Io& io, Like<Io, TopicRestore>& v) {
+    io(v.checkpoint, v.source, v.with_groups, v.leader_epoch);
+}
+template <class Io>
+void fields(Io& io, Like<Io, HistorySlice>& v) {
+    io(v.topic, v.start, v.extents, v.compacted_end, v.aborted);
+}
+template <class Io>
+void fields(Io& io, Like<Io, RestoreHistory>& v) {
+    io(v.topic, v.fence_version, v.slices, v.object_bytes, v.offsets, v.notes, v.is_last,
+       v.abandons);
+}
+template <class Io>
 void fields(Io& io, Like<Io, AddTopic>& v) {
     io(v.name, v.config, v.growth, v.segments, v.max_topics);
+    if (io.version() >= 8) io(v.restore);
 }
 template <class Io>
 void fields(Io& io, Like<Io, ConfigChange>& v) {
@@ -309,6 +329,8 @@ void fields(Io& io, Like<Io, Command>& v) {
         if (io.version() == 1 && v.body.index() >= kCommandsOfVersion1) io.fail();
         if (io.version() == 2 && v.body.index() >= kCommandsOfVersion2) io.fail();
         if (io.version() == 3 && v.body.index() >= kCommandsOfVersion3) io.fail();
+        if (io.version() == 6 || io.version() == 7) io.fail();
+        if (io.version() < 8 && std::holds_alternative<RestoreHistory>(v.body)) io.fail();
     }
 }
 template <class Io>

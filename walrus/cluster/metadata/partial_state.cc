@@ -23,7 +23,10 @@ PartitionUpdate without_segments(const Topic& partition) {
                                .version = partition.version,
                                .trimmed = partition.trimmed,
                                .compacted = partition.compacted,
-                               .has_remote_history = partition.has_remote_history},
+                               .has_remote_history = partition.has_remote_history,
+                               .deferred_trim = partition.deferred_trim,
+                               .deferring_pin = partition.deferring_pin,
+                               .producer_state = partition.producer_state},
             .first_segment = partition.first().number,
             .segment_count = partition.segments.size()};
 }

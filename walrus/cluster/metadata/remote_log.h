@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "walrus/cluster/metadata/metadata.h"
@@ -42,6 +43,8 @@ struct Extent {
     // The extent lay below the last stable offset, so its index lists all aborted transactions.
     // Only a restore reads other extents, and it takes the aborted ones from its checkpoint.
     bool is_stable = true;
+    // The partition id in the extent's index, if the extent was restored into another partition.
+    TopicId origin = 0;
 
     std::uint64_t size_bytes() const { return std::uint64_t{batch_bytes} + index_bytes; }
     bool operator==(const Extent&) const = default;
@@ -67,7 +70,8 @@ struct RemoteLog {
 struct StoredObject {
     std::uint32_t size_bytes = 0;  // It is 0 until the upload is committed.
     std::uint32_t live_bytes = 0;  // The size of the extents that are in it.
-    // The index of the command since which no extent is in it, or else 0.  A release is final.
+    // The index of the command since which no extent is in it, or else 0.  Only the restore of a
+    // topic undoes a release.
     Index released = 0;
 
     bool is_reserved() const { return live_bytes == 0 && released == 0; }
@@ -80,6 +84,22 @@ struct ObjectTotals {
 
     bool operator==(const ObjectTotals&) const = default;
 };
+
+// A topic that is being restored from a checkpoint.  Clients do not see it yet.
+struct TopicRestore {
+    ObjectId checkpoint = 0;
+    std::string source = {};  // The name of the topic in the checkpoint.
+    bool with_groups = false;
+    std::uint32_t leader_epoch = 0;  // The new partitions begin with it.
+
+    bool operator==(const TopicRestore&) const = default;
+};
+inline constexpr std::size_t kMaxTopicRestores = 64;
+inline constexpr std::size_t kMaxProducerStateBytes = 32 << 10;
+
+// The controller writes this metadata entry after it has found a checkpoint deleted, and before it
+// deletes that checkpoint's objects.
+inline constexpr const char* kCleanupFenceNote = "cluster/object-store/cleanup";
 
 // The key of TopicConfig::settings that lets a partition keep its history only in object storage.
 inline constexpr const char* kRemoteStorageConfig = "remote.storage.enable";

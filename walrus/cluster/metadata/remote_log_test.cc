@@ -3,6 +3,8 @@
 
 #include "walrus/cluster/metadata/snapshot_codec.h"
 #include "walrus/cluster/metadata/test_cluster_state.h"
+#include "walrus/cluster/metadata/topics/partition_config.h"
+#include "walrus/cluster/metadata/topics/pin.h"
 
 namespace walrus::cluster {
 namespace {
@@ -22,8 +24,14 @@ protected:
         const Outcome outcome = t_.run(std::move(body)).outcome;
         const auto restored = decode_snapshot(as_bytes(t_.state.snapshot()));
         EXPECT_TRUE(restored && restored->remote_logs == data().remote_logs &&
+                    restored->topics == data().topics &&
+                    restored->topic_restores == data().topic_restores &&
                     restored->object_totals == data().object_totals);
         return outcome;
+    }
+    void raise_to_version_8() {
+        t_.run(set_version_state(
+            {kClusterVersion8, kClusterVersion8, false, version_state(data()).entry_version}));
     }
     // Seals the open segment with ten records.
     void roll() {
@@ -148,6 +156,57 @@ TEST_F(RemoteLogTest, ASnapshotInSlicesIgnoresLaterUploads) {
     run(DeleteTopic{topic_, topic().version});
     while (!encoder.is_done()) sliced += encoder.next_slice(1);
     EXPECT_EQ(sliced, expected);
+}
+
+TEST_F(RemoteLogTest, APinKeepsOnlyWhatWasDeletedUnderItAndEndsWithItsOwner) {
+    raise_to_version_8();
+    const ObjectId first = upload(0, 10);
+    const SetNotes pin{{pin_note({1, data().nodes.at(1).boot})}};
+    run(pin);
+    run(TrimTopics{{{topic_, Offset{15}}}});
+    run(DropSegments{topic_, 2});
+    EXPECT_EQ(topic().log_start_offset(), Offset{15});
+    EXPECT_EQ(topic().first().base, Offset{0});
+    EXPECT_FALSE(is_released(first));
+    run(pin);
+    run(DropSegments{topic_, 4});
+    EXPECT_EQ(topic().log_start_offset(), Offset{30});
+    EXPECT_EQ(topic().retained_start(), Offset{15});
+    EXPECT_TRUE(is_released(first));
+    run(SetNodeState{1, NodeState::kDown, data().nodes.at(1).version});
+    run(DropSegments{topic_, 4});
+    EXPECT_EQ(topic().first().base, Offset{30});
+}
+
+TEST_F(RemoteLogTest, ARestoreTakesReleasedObjectsBackUnlessACleanupHasBegun) {
+    raise_to_version_8();
+    const ObjectId older = upload(0, 10);
+    const ObjectId newer = upload(10, 20);
+    const RemoteLog log = *data().remote_log(topic_);
+    run(DeleteTopic{topic_, topic().version});
+    topic_ = data().next_topic;
+    ASSERT_EQ(run(AddTopic{"t",
+                           {.settings = {{kDefaultsSetting, ";"}}},
+                           {.partition_count = 1, .start_offsets = {20}},
+                           {{0, TestState::next_on(1)}},
+                           10,
+                           TopicRestore()}),
+              Outcome::kApplied);
+    const RestoreHistory first{
+        topic_, 0, {{topic_, Offset{3}, {log.extents.at(10)}}}, {{newer, 150}}};
+    RestoreHistory last{topic_, 0,   {{topic_, Offset{3}, {log.extents.at(0)}}}, {{older, 150}}, {},
+                        {},     true};
+    EXPECT_EQ(run(last), Outcome::kOutOfRange);
+    for (int repeated = 0; repeated < 2; ++repeated) EXPECT_EQ(run(first), Outcome::kApplied);
+    const Index fence = t_.run(SetNotes{{{kCleanupFenceNote, "fenced"}}}).index;
+    EXPECT_EQ(run(last), Outcome::kStaleVersion);
+    EXPECT_EQ(data().topic_records.at("t").partition_count, 0U);
+    last.fence_version = fence;
+    EXPECT_EQ(run(last), Outcome::kApplied);
+    EXPECT_EQ(run(RestoreHistory{.topic = topic_, .abandons = true}), Outcome::kNotFound);
+    EXPECT_EQ(data().topic_records.at("t").partition_count, 1U);
+    EXPECT_EQ(topic().log_start_offset(), Offset{3});
+    EXPECT_EQ(data().object_totals.released, 0U);
 }
 
 }  // namespace

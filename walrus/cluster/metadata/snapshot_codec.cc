@@ -39,6 +39,7 @@ void fields(Io& io, Like<Io, ClusterData>& v) {
     if (io.version() >= 3) io(v.notes);
     if (io.version() >= 6) io(v.remote_logs, v.objects);
     if (io.version() >= 7) io(v.topic_records);
+    if (io.version() >= 8) io(v.topic_restores);
 }
 
 namespace {
@@ -46,6 +47,7 @@ namespace {
 // Returns the format version in which both encoders write `data`.
 std::uint8_t version_to_write(const ClusterData& data) {
     const ClusterVersion version = version_state(data).current;
+    if (version >= kClusterVersion8) return kBackupSnapshotVersion;
     if (version >= kClusterVersion7) return kTopicSnapshotVersion;
     if (version >= kClusterVersion6) return kRemoteSnapshotVersion;
     return version >= kClusterVersion3 ? kExtendedSnapshotVersion : kSnapshotVersion;
@@ -53,7 +55,7 @@ std::uint8_t version_to_write(const ClusterData& data) {
 
 Result<ClusterData> decode_stored_fields(const SnapshotSource& source) {
     StreamDecoder io(source);
-    if (io.version() < 1 || io.version() > kTopicSnapshotVersion) io.fail();
+    if (io.version() < 1 || io.version() > kBackupSnapshotVersion) io.fail();
     ClusterData data;
     fields(io, data);
     if (io.finish()) return data;

@@ -80,7 +80,7 @@ Fault check_remote_log(const Topic& topic, const RemoteLog* log) {
         before = &extent;
     }
     if (!topic.has_remote_history) return {};
-    const bool covers = log->extents.begin()->second.base <= topic.log_start_offset() &&
+    const bool covers = log->extents.begin()->second.base <= topic.retained_start() &&
                         log->stable_end() >= topic.first().base;
     return covers ? Fault() : Fault("the remote log lacks a part of the remote history");
 }
@@ -108,7 +108,8 @@ Fault check_topic(const Topic& topic, const ClusterData& data) {
     if (topic.segments.empty()) return "no segment";
     if (topic.version > data.applied_index) return "version from the future";
     if (Fault fault = check_segments(topic, data.applied_index)) return fault;
-    if (topic.trimmed > offset_limit(topic)) return "log start past the end";
+    if (std::max(topic.trimmed, topic.deferred_trim) > offset_limit(topic))
+        return "log start past the end";
     if (topic.compacted != Compacted() && !can_begin(topic, topic.compacted))
         return "what is compacted does not meet the segments";
     if (Fault fault = check_remote_log(topic, data.remote_log(topic.id))) return fault;
@@ -126,10 +127,11 @@ Fault check_record(const std::string& name, const TopicRecord& record, const Clu
     named.resize(std::max(named.size(), record.partitions.size()));
     if (named != record.partitions || named.empty() || record.id == 0 || named.front() != record.id)
         return "the list of partitions is wrong";
-    const bool is_prepared = record.is_growing()
-                                 ? record.partition_count <= record.prepared_count &&
-                                       record.prepared_count < record.growth.partition_count
-                                 : record.partition_count == record.prepared_count;
+    const std::size_t restores = data.topic_restores.count(record.id);
+    const bool is_prepared =
+        record.is_growing() ? record.partition_count <= record.prepared_count &&
+                                  record.prepared_count < record.growth.partition_count + restores
+                            : record.partition_count == record.prepared_count;
     if (!is_prepared || record.prepared_count > count_before_gap(named) ||
         !is_valid_growth(record.growth) ||
         (!record.is_deleting && record.outdated_count >= record.prepared_count))
@@ -158,6 +160,12 @@ std::optional<std::string> fault_of(const ClusterData& data) {
     }
     for (const auto& [name, record] : data.topic_records)
         if (Fault fault = check_record(name, record, data)) return "topic " + name + ": " + *fault;
+    for (const auto& [id, restore] : data.topic_restores) {
+        const TopicRecord* const record =
+            data.topics.contains(id) ? find_record(data, data.topics.at(id).name) : nullptr;
+        if (record == nullptr || record->partition_count != 0 || !record->is_growing())
+            return "a restore has no hidden topic";
+    }
     for (const auto& [name, producer] : data.producers) {
         const bool given = producer.id >= 1 && producer.id < data.next_producer;
         if (!given || producer.last_used > data.applied_index) return "producer " + name;

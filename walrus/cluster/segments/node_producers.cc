@@ -19,6 +19,9 @@ const Segment* SegmentNode::producers_source(const Topic& topic, SegmentNumber n
 
 void SegmentNode::load_producers(Reign& reign, const Topic& topic) {
     const Segment* source = producers_source(topic, reign.key.segment);
+    if (source == nullptr && !topic.producer_state.empty())
+        return begin_reign(
+            reign, ProducerTable::decode(as_bytes(topic.producer_state)).value_or(ProducerTable()));
     if (source == nullptr || source->replicas.empty()) return begin_reign(reign, {});
     const SegmentKey key{topic.id, source->number};
     const Replica* own = find_replica(key);

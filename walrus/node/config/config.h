@@ -185,6 +185,11 @@ struct Config {
     objectstore::Addressing object_store_addressing = objectstore::Addressing::kAuto;
     std::uint64_t object_store_checkpoint_interval_ms = 300'000;
     std::uint32_t object_store_checkpoints_kept = 12;
+    std::uint32_t object_store_hourly_checkpoints_kept = 0;
+    std::uint32_t object_store_daily_checkpoints_kept = 0;
+    std::uint64_t object_store_erasure_deadline_ms = 86'400'000;
+    std::uint64_t object_store_scrub_bytes_per_second = 1 << 20;
+    std::uint64_t object_store_scrub_interval_ms = 2'592'000'000;
     bool object_store_read_only = false;
     bool restore_from_object_store = false;
     bool restore_over_running_cluster = false;

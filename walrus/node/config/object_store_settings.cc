@@ -54,6 +54,7 @@ std::vector<Setting> bucket_settings() {
 std::vector<Setting> object_store_settings() {
     using setting_kinds::number;
     using setting_kinds::on_off;
+    constexpr std::uint64_t kYearMs = 31'536'000'000;
     std::vector<Setting> all = bucket_settings();
     all.insert(
         all.end(),
@@ -66,6 +67,27 @@ std::vector<Setting> object_store_settings() {
              "object_store_checkpoints_kept",
              "Number of checkpoints that are kept, together with their records. The controller's "
              "value applies."),
+         number<&Config::object_store_hourly_checkpoints_kept, 0, 1'000>(
+             "object_store_hourly_checkpoints_kept",
+             "Also keep the first checkpoint of the current hour and of this many earlier hours. 0 "
+             "keeps none. The controller's value applies."),
+         number<&Config::object_store_daily_checkpoints_kept, 0, 4'000>(
+             "object_store_daily_checkpoints_kept",
+             "Also keep the first checkpoint of the current day (UTC) and of this many earlier "
+             "days. 0 keeps none. The controller's value applies."),
+         number<&Config::object_store_erasure_deadline_ms, 0, kYearMs>(
+             "object_store_erasure_deadline_ms",
+             "Time within which objects are rewritten without their deleted, expired and compacted "
+             "records, in milliseconds. The records leave the bucket with the last checkpoint from "
+             "before the rewrite. 0 means no deadline. The controller's value applies."),
+         number<&Config::object_store_scrub_bytes_per_second, 0, std::uint64_t{1} << 40>(
+             "object_store_scrub_bytes_per_second",
+             "Rate at which the controller downloads and verifies the records in the object store, "
+             "in bytes per second. 0 turns these scans off."),
+         number<&Config::object_store_scrub_interval_ms, 1'000, kYearMs>(
+             "object_store_scrub_interval_ms",
+             "Pause between two scans of the records in the object store, in milliseconds. The "
+             "controller's value applies."),
          on_off<&Config::object_store_read_only>(
              "object_store_read_only",
              "Never write to the object store. With restore_from_object_store, this is a drill "

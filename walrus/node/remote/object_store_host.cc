@@ -15,7 +15,7 @@ namespace walrus::node {
 namespace {
 
 constexpr std::uint32_t kDownloadThreads = 16;
-// A checkpoint, the cleanup and a check of the bucket can run beside the uploads.
+// A checkpoint, the cleanup and a rewrite can run beside the uploads.
 constexpr std::uint32_t kFurtherUploadThreads = 3;
 
 // Returns a function that delays the start by a number of milliseconds.
@@ -42,6 +42,14 @@ broker::RestoreRequest restore_request(const Config& config, Platform& platform,
         request.checkpoint = name->id;
     if (!config.restore_over_running_cluster) request.pause = pause_start(platform);
     return request;
+}
+
+std::string partial_warning(const broker::RestoredCluster& restored) {
+    return fmt::format(
+        "checkpoint {} is partial: {}; --restore-checkpoint selects an earlier one, and "
+        "`walrus-cli checkpoints list` on the restored cluster shows which are complete",
+        broker::remote_name(restored.checkpoint),
+        broker::describe_incomplete(restored.incomplete_count, restored.incomplete));
 }
 
 }  // namespace
@@ -74,6 +82,12 @@ ObjectStoreHost::ObjectStoreHost(const Config& config, Platform& platform,
     options.cleanup_interval_ms =
         std::min(config.retention_check_interval_ms,
                  options.checkpoint_interval_ms == 0 ? UINT64_MAX : options.checkpoint_interval_ms);
+    options.hourly_checkpoints_kept = config.object_store_hourly_checkpoints_kept;
+    options.daily_checkpoints_kept = config.object_store_daily_checkpoints_kept;
+    options.erasure_deadline_ms = config.object_store_erasure_deadline_ms;
+    options.scrub_bytes_per_second = config.object_store_scrub_bytes_per_second;
+    options.scrub_interval_ms = config.object_store_scrub_interval_ms;
+    options.return_bytes_per_second = config.repair_rate_bytes;
     options.is_read_only = config.object_store_read_only;
     options.location_suffix = endpoint_suffix(config);
     platform.tuning().remote(options);
@@ -99,6 +113,7 @@ Status ObjectStoreHost::restore(const Config& config, const member::MemberOption
                         (now_ms - restored->checkpoint_ms) / 1000,
                         owner == 0 ? "this cluster never writes to the object store"
                                    : "the original cluster can no longer change the object store"));
+        if (restored->incomplete_count > 0) log(LogLevel::kWarn, partial_warning(*restored));
         return member::FirstContent{.metadata = std::move(restored->metadata)};
     };
     return member::make_first_member(options, make);
@@ -114,6 +129,7 @@ Result<std::string> check_object_store(const Config& config, Platform& platform)
     const bool may_join =
         !config.join.empty() || (!config.seeds.empty() && !config.restore_from_object_store);
     const bool is_new = !may_join && is_unused(config, platform.disk());
+    std::string remark;
     if (is_new && config.restore_from_object_store) {
         const auto drill = broker::restore_cluster(store, restore_request(config, platform, 0));
         if (!drill) return drill.error();
@@ -127,13 +143,13 @@ Result<std::string> check_object_store(const Config& config, Platform& platform)
                             "back, or try another checkpoint with --restore-checkpoint",
                             broker::remote_name(drill->checkpoint), missing->size(), store.url(),
                             missing->front())};
+        if (drill->incomplete_count > 0) remark = partial_warning(*drill);
+    } else if (config.restore_from_object_store) {
+        remark =
+            "the checkpoint was not checked, because only a broker with an empty data_dir and "
+            "without join restores a cluster";
     }
-    const std::string unchecked =
-        is_new || !config.restore_from_object_store
-            ? ""
-            : "the checkpoint was not checked, because only a broker with an empty data_dir and "
-              "without join restores a cluster";
-    if (config.object_store_read_only) return unchecked;
+    if (config.object_store_read_only) return remark;
     Result<std::string> warning =
         objectstore::probe(store, fmt::format("{:016x}", platform.random().next()));
     if (warning && is_new && config.restore_from_object_store &&
@@ -151,7 +167,7 @@ Result<std::string> check_object_store(const Config& config, Platform& platform)
             "{} belongs to an existing cluster, so a new cluster cannot use it; choose another "
             "prefix, join that cluster, or pass --restore-from-object-store",
             store.url());
-    return warning && !unchecked.empty() ? unchecked : warning;
+    return warning && !remark.empty() ? remark : warning;
 }
 
 }  // namespace walrus::node

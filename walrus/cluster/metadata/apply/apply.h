@@ -40,6 +40,7 @@ CommandResult apply_body(ClusterData& data, Index index, const AlterTopic& comma
 CommandResult apply_body(ClusterData& data, Index index, const RemoveTopic& command);
 CommandResult apply_body(ClusterData& data, Index index, const ContinueTopic& command);
 CommandResult apply_body(ClusterData& data, Index index, const ConvertTopic& command);
+CommandResult apply_body(ClusterData& data, Index index, const RestoreHistory& command);
 
 inline CommandResult rejected(Outcome outcome) {
     return {.outcome = outcome};
@@ -62,7 +63,7 @@ bool is_valid_growth(const TopicGrowth& growth);
 Offset offset_limit(const Topic& topic);
 // Stores the offsets that a transaction commits, except those of deleted partitions.
 void settle_offsets(ClusterData& data, Index index, const std::vector<CursorCommit>& commits);
-// Releases the extents below the log start offset.  Call it after that offset may have risen.
+// Releases the extents below Topic::retained_start().  Call it after that offset may have risen.
 void prune_remote_log(ClusterData& data, Topic& topic, Index index);
 // Takes the offsets from `end` on out of the remote log, because they will be assigned again.
 void truncate_remote_log(ClusterData& data, TopicId topic, Offset end, Index index);

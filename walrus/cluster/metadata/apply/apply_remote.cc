@@ -46,8 +46,12 @@ bool is_well_formed(const CommitObject& command) {
         if (before == nullptr) return false;
     }
     for (const ExtentMove& move : command.moves) {
-        if (move.position + move.extent.size_bytes() > command.size_bytes) return false;
-        live_bytes += move.extent.size_bytes();
+        const Extent& copy = move.trimmed ? *move.trimmed : move.extent;
+        if (move.position + copy.size_bytes() > command.size_bytes || copy.batch_bytes == 0 ||
+            copy.base < move.extent.base || copy.base >= copy.end || copy.end != move.extent.end ||
+            copy.is_stable != move.extent.is_stable)
+            return false;
+        live_bytes += copy.size_bytes();
     }
     // A later item must not release the object by replacing an earlier one.
     std::vector<TopicId> ids;
@@ -61,7 +65,7 @@ bool is_well_formed(const CommitObject& command) {
 // Returns true if the extents can replace everything from their base on.
 bool continues_log(const RemoteLog* log, const Topic& topic, const Extent& first) {
     if (topic.has_remote_history && first.base < topic.first().base) return false;
-    if (first.base <= topic.log_start_offset() && !topic.has_remote_history) return true;
+    if (first.base <= topic.retained_start() && !topic.has_remote_history) return true;
     if (log == nullptr || (first.is_stable && first.base > log->stable_end())) return false;
     return first.base == log->end() || log->extents.contains(first.base.value);
 }
@@ -79,7 +83,7 @@ void append_extents(ClusterData& data, Index index, const RemoteAppend& append) 
     if (newest == nullptr || (newest->state == SegmentState::kSealed && end > newest->end()))
         return;
     if (append.compaction_output != topic.compacted.companion) return;
-    const Offset start = topic.log_start_offset();
+    const Offset start = topic.retained_start();
     if (end > offset_limit(topic) || end <= start) return;
     const RemoteLog* const old = known.remote_log(topic.id);
     if (!continues_log(old, topic, first)) return;
@@ -102,10 +106,17 @@ void move_extent(ClusterData& data, Index index, ObjectId object, const ExtentMo
     const RemoteLog* const log = data.remote_log(move.topic);
     const Extent* const current = log == nullptr ? nullptr : log->find(move.extent.base);
     if (current == nullptr || *current != move.extent || current->object == object) return;
+    if (move.trimmed &&
+        (move.extent.base != log->extents.begin()->second.base ||
+         move.trimmed->base > std::as_const(data).topics.at(move.topic).retained_start()))
+        return;
     release_extent(data, move.extent, index);
-    Extent& extent = data.remote_logs.at(move.topic).extents.at(move.extent.base.value);
+    Extent extent = move.trimmed.value_or(move.extent);
     extent.object = object;
     extent.position = move.position;
+    auto& extents = data.remote_logs.at(move.topic).extents;
+    extents.erase(move.extent.base.value);
+    extents.emplace(extent.base.value, extent);
     data.objects.at(object).live_bytes += static_cast<std::uint32_t>(extent.size_bytes());
 }
 
@@ -116,7 +127,7 @@ void prune_remote_log(ClusterData& data, Topic& topic, Index index) {
         topic.has_remote_history = false;
     const RemoteLog* const log = data.remote_log(topic.id);
     if (log == nullptr) return;
-    const Offset start = topic.log_start_offset();
+    const Offset start = topic.retained_start();
     if (log->extents.begin()->second.end > start) return;
     std::erase_if(data.remote_logs.at(topic.id).aborted,
                   [&](const records::AbortedRange& range) { return range.marker < start; });
@@ -201,7 +212,12 @@ CommandResult apply_body(ClusterData& data, Index index, const OffloadSegments& 
     if (kept == nullptr || log == nullptr || !has_remote_storage(topic->config) ||
         log->stable_end() < kept->base || kept->base < topic->compacted.end)
         return rejected(Outcome::kWrongState);
-    topic->trimmed = topic->log_start_offset();
+    if (command.producer_state.size() > kMaxProducerStateBytes) return rejected(Outcome::kInvalid);
+    if (kept->base > topic->first().base) {
+        const bool has_later_records = topic->last().base + topic->last().length > kept->base;
+        topic->producer_state = has_later_records ? "" : command.producer_state;
+    }
+    topic->trimmed = topic->retained_start();
     topic->compacted = {};
     topic->has_remote_history = true;
     topic->segments.erase(topic->segments.begin(), topic->segments.lower_bound(command.first_kept));

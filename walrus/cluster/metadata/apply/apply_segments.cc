@@ -70,6 +70,8 @@ void seal(Segment& segment, const SealedContent& content, std::uint64_t wall_ms,
 void keep_what_follows(ClusterData& data, Topic& topic, Index index) {
     truncate_remote_log(data, topic.id, topic.last().end(), index);
     topic.trimmed = std::min(topic.trimmed, topic.last().end());
+    topic.deferred_trim = std::min(topic.deferred_trim, topic.last().end());
+    if (topic.last().length > 0) topic.producer_state = std::string();
 }
 
 // The opened segment, for the result.

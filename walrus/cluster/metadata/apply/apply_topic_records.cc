@@ -50,7 +50,9 @@ public:
             return false;
         }
         if (number > 0) changed_.push_back(record_.partitions[number]);
-        if (++record_.prepared_count < record_.growth.partition_count) return true;
+        if (++record_.prepared_count < record_.growth.partition_count ||
+            data_.topic_restores.contains(record_.id))
+            return true;
         record_.partition_count = record_.prepared_count;
         record_.growth = {.request = record_.growth.request};
         return true;
@@ -105,6 +107,9 @@ private:
         if (number == record_.partitions.size()) record_.partitions.push_back(0);
         record_.partitions[number] =
             add_partition(data_, index_, std::move(added), start, next->second);
+        if (const auto restore = data_.topic_restores.find(record_.id);
+            restore != data_.topic_restores.end())
+            partition(number).last().leader_epoch = restore->second.leader_epoch;
         return true;
     }
 
@@ -213,6 +218,12 @@ CommandResult apply_body(ClusterData& data, Index index, const AddTopic& command
     std::vector<TopicId> orphans = partitions_named(data, command.name);
     if (has_sealed_records(data, orphans, command.growth.partition_count))
         return rejected(Outcome::kInUse);
+    if (command.restore) {
+        if (version_state(data).current < kClusterVersion8) return rejected(Outcome::kWrongState);
+        if (!orphans.empty()) return rejected(Outcome::kInUse);
+        if (data.topic_restores.size() >= kMaxTopicRestores) return rejected(Outcome::kLimit);
+        data.topic_restores.emplace(data.next_topic, *command.restore);
+    }
 
     TopicEditor editor(data, index, command.name);
     editor.record() = {.id = data.next_topic,
@@ -253,6 +264,7 @@ CommandResult apply_body(ClusterData& data, Index index, const RemoveTopic& comm
     if (first == nullptr || find_record(data, first->name)->is_deleting)
         return rejected(Outcome::kNotFound);
     TopicEditor editor(data, index, first->name);
+    data.topic_restores.erase(command.topic);
     TopicRecord& record = editor.record();
     record = {.id = record.id, .partitions = std::move(record.partitions), .is_deleting = true};
     return editor.finish_slice();

@@ -1,5 +1,6 @@
 // Topics, their retention, and what a new segment must fulfil.
 #include <algorithm>
+#include <utility>
 
 #include "walrus/base/text.h"
 #include "walrus/cluster/metadata/apply/apply.h"
@@ -10,6 +11,7 @@
 #include "walrus/cluster/metadata/start_offset.h"
 #include "walrus/cluster/metadata/topics/partition_config.h"
 #include "walrus/cluster/metadata/topics/partition_names.h"
+#include "walrus/cluster/metadata/topics/pin.h"
 #include "walrus/cluster/metadata/topics/topic_lookup.h"
 
 namespace walrus::cluster {
@@ -35,6 +37,46 @@ void update_companion(ClusterData& data, Index index, const Topic& topic) {
     companion->config.assigned = topic.config.assigned;
     set_reassignment(companion->config, reassignment_of(topic.config));
     companion->version = index;
+}
+
+// Raises the log start offset to `start`, and completes a deletion that an earlier pin has
+// deferred.
+void trim_partition(ClusterData& data, Index index, Topic& topic, Offset start) {
+    const Index pin = pin_of(data, topic);
+    if (topic.deferring_pin != pin) {
+        topic.trimmed = std::max(topic.trimmed, std::exchange(topic.deferred_trim, {}));
+        topic.deferring_pin = 0;
+    }
+    if (pin == 0) {
+        topic.trimmed = std::max(topic.trimmed, start);
+    } else if (start > topic.log_start_offset()) {
+        topic.deferred_trim = start;
+        topic.deferring_pin = pin;
+    }
+    if (topic.has_remote_history && topic.trimmed >= topic.compacted.end) topic.compacted = {};
+    prune_remote_log(data, topic, index);
+}
+
+// Returns the first segment that a DropSegments must keep.  The records of the segments that stay
+// only for a pin are deleted for clients.
+SegmentNumber defer_pinned_drop(ClusterData& data, Index index, Topic& topic,
+                                SegmentNumber first_kept) {
+    if (topic.deferring_pin != 0) trim_partition(data, index, topic, {});
+    const Offset start = std::as_const(topic).segments.lower_bound(first_kept)->second.base;
+    const Offset needed =
+        std::max({topic.retained_start(), topic.compacted.end, topic.first().base});
+    if (start <= needed || pin_of(data, topic) == 0) return first_kept;
+    trim_partition(data, index, topic, start);
+    return segment_containing(topic, needed)->number;
+}
+
+// Returns true if turning remote storage off deletes the remote history.  Otherwise, the leader
+// copies that history back.  Below cluster version 8, the broker accepts only the first case.
+bool deletes_remote_history(const ClusterData& data, const TopicConfig& config) {
+    return version_state(data).current < kClusterVersion8 ||
+           (stored_value(config, "remote.log.delete.on.disable") == "true" &&
+            stored_value(config, "cleanup.policy").value_or("").find("compact") ==
+                std::string_view::npos);
 }
 
 }  // namespace
@@ -101,13 +143,9 @@ TopicId add_partition(ClusterData& data, Index index, Topic partition, Offset st
 }
 
 void configure_partition(ClusterData& data, Index index, Topic& partition, TopicConfig config) {
-    // The broker turns remote storage off only with remote.log.delete.on.disable.
     if (partition.has_remote_history && has_remote_storage(partition.config) &&
-        !has_remote_storage(config)) {
-        partition.trimmed = partition.first().base;
-        partition.compacted = {};
-        prune_remote_log(data, partition, index);
-    }
+        !has_remote_storage(config) && deletes_remote_history(data, config))
+        trim_partition(data, index, partition, partition.first().base);
     partition.config = std::move(config);
     partition.version = index;
     update_companion(data, index, partition);
@@ -191,16 +229,20 @@ CommandResult apply_body(ClusterData& data, Index index, const DropSegments& com
     }
     if (is_cleanup_stale(data, *topic, command.config_version))
         return rejected(Outcome::kStaleVersion);
+    result.segment = defer_pinned_drop(data, index, *topic, command.first_kept);
     const Offset local_start = topic->first().base;
     auto& segments = topic->segments;
-    segments.erase(segments.begin(), segments.lower_bound(command.first_kept));
+    segments.erase(segments.begin(), segments.lower_bound(result.segment));
     if (version_state(data).current >= kClusterVersion3) {
         const SegmentNumber last = topic->last().number;
         segments.erase_if(
             [&](const auto& entry) { return entry.first != last && has_no_offsets(entry.second); });
     }
     // Retention has taken what is younger.
-    if (topic->first().base > local_start) topic->has_remote_history = false;
+    if (topic->first().base > local_start) {
+        topic->has_remote_history = false;
+        topic->producer_state = std::string();
+    }
     if (topic->first().base > topic->compacted.end && !topic->has_remote_history)
         topic->compacted = {};
     prune_remote_log(data, *topic, index);
@@ -222,10 +264,7 @@ CommandResult apply_body(ClusterData& data, Index index, const TrimTopics& comma
         } else if (trim.log_start > offset_limit(*topic)) {
             result.items.push_back(Outcome::kOutOfRange);
         } else {
-            topic->trimmed = std::max(topic->trimmed, trim.log_start);
-            if (topic->has_remote_history && topic->trimmed >= topic->compacted.end)
-                topic->compacted = {};
-            prune_remote_log(data, *topic, index);
+            trim_partition(data, index, *topic, trim.log_start);
             result.items.push_back(Outcome::kApplied);
         }
     }
@@ -255,7 +294,13 @@ CommandResult apply_body(ClusterData& data, Index index, const SetCompacted& com
         if (segment.base.value == sealed) sealed += segment.length;
     if (sealed != next.end - next.base) return rejected(Outcome::kWrongState);
 
-    topic->trimmed = topic->log_start_offset();  // What was deleted meanwhile stays so.
+    // A copy leaves an up-to-date remote log up to date, so nothing is uploaded again.
+    const RemoteLog* const log = data.remote_log(topic->id);
+    if (command.is_copy && log != nullptr &&
+        (command.expect_companion == 0 ||
+         (!topic->has_remote_history && log->compaction_output == command.expect_companion)))
+        data.remote_logs.at(topic->id).compaction_output = next.companion;
+    topic->trimmed = topic->retained_start();  // What was deleted meanwhile stays so.
     topic->compacted = next;
     prune_remote_log(data, *topic, index);
     update_companion(data, index, *topic);

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "walrus/cluster/metadata/share_state.h"
+#include "walrus/cluster/metadata/topics/pin.h"
 #include "walrus/cluster/metadata/topics/topic_lookup.h"
 
 namespace walrus::cluster {
@@ -15,6 +16,14 @@ constexpr std::uint64_t kDropTimeoutTicks = 20;
 // No reader needs the segments before this offset, so they are dropped whatever the config says.
 Offset first_needed_offset(const Topic& partition) {
     return std::max(partition.log_start_offset(), partition.compacted.end);
+}
+
+// Returns true if the segments before `first_kept` are deleted for clients, and only a checkpoint
+// keeps them.
+bool waits_for_pin(const ClusterData& data, const Topic& partition, SegmentNumber first_kept) {
+    return partition.deferring_pin != 0 && partition.deferring_pin == pin_of(data, partition) &&
+           partition.deferred_trim >= partition.segments.lower_bound(first_kept)->second.base &&
+           partition.first().end() > std::max(partition.retained_start(), partition.compacted.end);
 }
 
 }  // namespace
@@ -55,6 +64,7 @@ void RetentionPlanner::resume_pass(Output& out) {
                                                   ? slowest_share_start(state_.data(), partition.id)
                                                   : std::nullopt);
         if (!first_kept) return;
+        if (waits_for_pin(state_.data(), partition, *first_kept)) continue;
         const bool has_empty = empty_in_pass_.erase(partition.id) > 0;
         if (has_empty || (*first_kept > partition.first().number &&
                           (partition.first().end() <= first_needed_offset(partition) ||
@@ -85,9 +95,11 @@ void RetentionPlanner::update(TopicId id, Output& out) {
     if (found == proposed_.end()) return;
     const Drop drop = found->second;
     const Topic* partition = state_.topic(id);
-    if (partition != nullptr && partition->first().number < drop.proposed) return;
+    const bool is_deferred =
+        partition != nullptr && waits_for_pin(state_.data(), *partition, drop.proposed);
+    if (partition != nullptr && !is_deferred && partition->first().number < drop.proposed) return;
     proposed_.erase(found);
-    if (partition != nullptr && partition->version == drop.config_version &&
+    if (partition != nullptr && !is_deferred && partition->version == drop.config_version &&
         partition->first().number < drop.goal)
         return propose(*partition, drop.goal, out);
     resume_pass(out);

@@ -1,0 +1,123 @@
+// Restores of one topic into a running cluster.
+#include "walrus/broker/remote/topics/stored_topic.h"
+#include "walrus/broker/testing/test_remote.h"
+#include "walrus/cluster/metadata/command_codec.h"
+
+namespace walrus::broker {
+namespace {
+
+class RestoreOfTopic : public ::testing::Test {
+public:
+    using Texts = RemoteCluster::Texts;
+
+    // Lets every existing checkpoint expire, together with the objects that only those need.
+    void expire_checkpoints() {
+        for (int i = 0; i < 3; ++i) ASSERT_NE(running.checkpoint(), 0U);
+        world.run_for(3'000);
+    }
+
+    TestBucket bucket;
+    RemoteCluster running{bucket.options(3'600'000)};
+    World& world = running.world_;
+};
+
+TEST_F(RestoreOfTopic, ADeletedTopicReturnsWithItsOffsetsConfigsAndGroups) {
+    running.make_tiered("t", {{"max.message.bytes", "5000"}});
+    Texts written = running.fill("t", 95);
+    running.write(running.init("open"), "t", "open");
+    ASSERT_TRUE(running.purge("t", 7));
+    ASSERT_TRUE(world.commit(world.controller(), "readers", "t", 30));
+    const std::int32_t epoch = running.led("t").client_epoch();
+    const CheckpointId with_topic = running.checkpoint();
+    ASSERT_TRUE(world.drop(1, "t"));
+    ASSERT_NE(running.checkpoint(), 0U);
+
+    const auto restored = running.restore_topic({.topic = "t", .with_groups = true});
+    ASSERT_TRUE(restored) << restored.error().message;
+    EXPECT_EQ(restored->checkpoint, with_topic);
+    EXPECT_EQ(running.topic("t").log_start_offset(), Offset{7});
+    EXPECT_EQ(running.topic("t").config.max_message_bytes, 5'000U);
+    EXPECT_EQ(world[world.controller()].offsets().committed("readers", "t", 0)->offset, Offset{30});
+    EXPECT_GT(running.led("t").client_epoch(), epoch);
+    written.erase(written.begin(), written.begin() + 7);
+    written.push_back(running.fill("t", 1, 96).front());
+    expire_checkpoints();
+    EXPECT_EQ(running.committed("t", Offset{7}), written);
+    EXPECT_EQ(running.offsets_.back(), 96);
+    EXPECT_EQ(RemoteCluster(bucket.options(0), RestoreRequest(), 1).committed("t", Offset{7}),
+              written);
+}
+
+TEST_F(RestoreOfTopic, ACopyOutlivesItsOriginalAndReplacesNothing) {
+    running.make_tiered("t");
+    const Texts written = running.fill("t", 45);
+    ASSERT_TRUE(world.commit(world.controller(), "readers", "t", 30));
+    ASSERT_NE(running.checkpoint(), 0U);
+    EXPECT_EQ(running.restore_topic({.topic = "t"}).error().code, Errc::kAlreadyExists);
+    EXPECT_EQ(running.restore_topic({.topic = "unknown"}).error().code, Errc::kNotFound);
+    ASSERT_TRUE(running.restore_topic({.topic = "t", .new_name = "copy"}));
+    EXPECT_TRUE(running.topic("copy").cursors.empty());
+    ASSERT_TRUE(world.drop(1, "t"));
+    expire_checkpoints();
+    EXPECT_EQ(running.committed("copy"), written);
+    ASSERT_TRUE(world.drop(1, "copy"));
+    expire_checkpoints();
+    EXPECT_TRUE(bucket.names("objects").empty());
+}
+
+TEST_F(RestoreOfTopic, TheTopicIsHiddenUntilTheNextControllerHasFinishedIt) {
+    ASSERT_TRUE(world.create(1, {.name = "t", .partitions = 40}));
+    const Texts written = running.fill("t", 5);
+    const CheckpointId with_topic = running.checkpoint();
+    ASSERT_TRUE(world.drop(1, "t"));
+    const cluster::NodeId first = world.controller();
+    world[first].remote_storage()->restore_topic({.topic = "t"}, [](const auto&) {});
+    ASSERT_TRUE(world.run_until([&] { return !running.data().topic_restores.empty(); }));
+    bucket.reject(part_key(with_topic, 0));
+    running.restart(first);
+    expire_checkpoints();
+    EXPECT_FALSE(world[1].describe("t"));
+    EXPECT_EQ(cluster::fault_of(running.data()), std::nullopt);
+    bucket.set_down(false);
+    ASSERT_TRUE(world.run_until([&] { return world[1].describe("t").has_value(); }));
+    EXPECT_EQ(world[1].describe("t")->partitions.size(), 40U);
+    EXPECT_EQ(running.committed("t"), written);
+}
+
+TEST_F(RestoreOfTopic, ALostCheckpointLeavesNoHiddenTopicAndAMissingObjectIsReported) {
+    ASSERT_TRUE(world.create(1, {.name = "t", .partitions = 40}));
+    running.fill("t", 5);
+    const CheckpointId id = running.checkpoint();
+    ASSERT_TRUE(world.drop(1, "t"));
+    bucket.objects.erase(bucket.names("objects").front());
+    EXPECT_NE(running.restore_topic({.topic = "t"}).error().message.find("is missing"),
+              std::string::npos);
+    std::optional<bool> has_succeeded;
+    world[1].remote_storage()->restore_topic(
+        {.topic = "t", .checkpoint = id},
+        [&](const auto& result) { has_succeeded = result.has_value(); });
+    ASSERT_TRUE(world.run_until([&] { return !running.data().topic_restores.empty(); }));
+    bucket.objects.erase(manifest_key(id));
+    ASSERT_TRUE(world.run_until([&] { return has_succeeded.has_value(); }));
+    EXPECT_EQ(has_succeeded, false);
+    EXPECT_TRUE(world.run_until([&] { return running.data().topics.empty(); }));
+}
+
+TEST(RestoreOfLargeTopic, ItsCommandsAreSmallAndGoFromTheNewestExtentToTheOldest) {
+    constexpr std::uint64_t kExtents = 200'000;
+    StoredTopic stored{.partitions = {{.id = 3, .end = Offset{kExtents}}}};
+    for (std::uint64_t i = 0; i < kExtents; ++i)
+        stored.partitions[0].extents.push_back({{Offset{i}, Offset{i + 1}, i + 1, 0, 90, 10}, 200});
+    Offset reached{kExtents};
+    for (const cluster::RestoreHistory& command : plan_history(stored, {{9}})) {
+        EXPECT_LT(encode(cluster::Command{{}, command}).size(), 128U << 10);
+        const std::vector<cluster::Extent>& extents = command.slices.at(0).extents;
+        EXPECT_EQ(std::exchange(reached, extents.front().base), extents.back().end);
+        EXPECT_EQ(command.is_last, reached == Offset());
+    }
+    EXPECT_EQ(reached, Offset());
+}
+
+}  // namespace
+
+}  // namespace walrus::broker
