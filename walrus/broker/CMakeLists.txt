@@ -82,7 +82,7 @@ walrus_room(broker
           share/share_context.cc share/share_coordinator.cc share/share_exchange.cc
           share/share_group.cc share/share_groups.cc share/share_partition.cc
           share/share_sessions.cc share/state_writer.cc
-          groups/group_operations.cc share/share_operations.cc
+          groups/group_operations.cc share/share_operations.cc transactions/markers.cc
   DEPS    walrus::base walrus::cluster_member walrus::cluster_segments walrus::env walrus::net
           walrus::objectstore walrus::protocol walrus::records walrus::wal
   PRIVATE_DEPS fmt::fmt

@@ -88,14 +88,22 @@ template <class Io>
 void fields(Io& io, Like<Io, CutAnswer>& answer) {
     io(answer.error, answer.cuts);
 }
+template <class Io>
+void fields(Io& io, Like<Io, MarkersCall>& call) {
+    io(call.partitions, call.producer, call.decided);
+}
+template <class Io>
+void fields(Io& io, Like<Io, MarkersAnswer>& answer) {
+    io(answer.written);
+}
 
 namespace {
 
 constexpr std::uint8_t kVersion = 1;
 
-enum class AnswerKind : std::uint8_t { kAppend, kGet, kRead, kHighWatermarks, kCut };
+enum class AnswerKind : std::uint8_t { kAppend, kGet, kRead, kHighWatermarks, kCut, kMarkers };
 constexpr AnswerKind last_of(AnswerKind) {
-    return AnswerKind::kCut;
+    return AnswerKind::kMarkers;
 }
 
 template <class Answer>
@@ -166,6 +174,9 @@ std::string encode_answer(const HighWatermarksAnswer& answer) {
 std::string encode_answer(const CutAnswer& answer) {
     return encode(AnswerKind::kCut, answer);
 }
+std::string encode_answer(const MarkersAnswer& answer) {
+    return encode(AnswerKind::kMarkers, answer);
+}
 
 Result<AppendAnswer> decode_append_answer(std::string_view bytes) {
     return decode<AppendAnswer>(AnswerKind::kAppend, bytes);
@@ -181,6 +192,9 @@ Result<HighWatermarksAnswer> decode_high_watermarks_answer(std::string_view byte
 }
 Result<CutAnswer> decode_cut_answer(std::string_view bytes) {
     return decode<CutAnswer>(AnswerKind::kCut, bytes);
+}
+Result<MarkersAnswer> decode_markers_answer(std::string_view bytes) {
+    return decode<MarkersAnswer>(AnswerKind::kMarkers, bytes);
 }
 
 }  // namespace broker

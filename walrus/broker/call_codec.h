@@ -92,8 +92,17 @@ struct UploadCall {
     bool operator==(const UploadCall&) const = default;
 };
 
+// Like MarkCall, for several partitions.  It is sent from cluster version 8 on.
+struct MarkersCall {
+    std::vector<cluster::TopicId> partitions = {};
+    cluster::ProducerId producer = 0;
+    cluster::Index decided = 0;
+
+    bool operator==(const MarkersCall&) const = default;
+};
+
 using Call = std::variant<AppendCall, GetCall, ReadCall, MarkCall, AddPartitionsCall,
-                          HighWatermarksCall, CutCall, UploadCall>;
+                          HighWatermarksCall, CutCall, UploadCall, MarkersCall>;
 
 struct AppendAnswer {
     AppendOutcome outcome = AppendOutcome::kFailed;
@@ -115,6 +124,9 @@ struct CutAnswer {
     std::optional<Error> error = {};
     std::vector<PartitionCut> cuts = {};
 };
+struct MarkersAnswer {
+    std::vector<cluster::TopicId> written = {};  // The other markers may still be written.
+};
 
 std::string encode_call(const Call& call);
 Result<Call> decode_call(std::string_view bytes);
@@ -124,11 +136,13 @@ std::string encode_answer(const GetAnswer& answer);
 std::string encode_answer(const ReadAnswer& answer);
 std::string encode_answer(const HighWatermarksAnswer& answer);
 std::string encode_answer(const CutAnswer& answer);
+std::string encode_answer(const MarkersAnswer& answer);
 // kCorruption, kUnsupported: what came is no such answer.
 Result<AppendAnswer> decode_append_answer(std::string_view bytes);
 Result<GetAnswer> decode_get_answer(std::string_view bytes);
 Result<ReadAnswer> decode_read_answer(std::string_view bytes);
 Result<HighWatermarksAnswer> decode_high_watermarks_answer(std::string_view bytes);
 Result<CutAnswer> decode_cut_answer(std::string_view bytes);
+Result<MarkersAnswer> decode_markers_answer(std::string_view bytes);
 
 }  // namespace walrus::broker

@@ -39,7 +39,8 @@ Result<std::vector<ProducerInfo>> PartitionTransactions::producers() const {
 // What is open here without the metadata knowing of it has lost its marker: with the end of a
 // segment that promised less than the disk, or that an operator gave up.
 std::optional<ProducerStamp> PartitionTransactions::due_marker(cluster::ProducerId producer) const {
-    const Transaction transaction = transaction_of(*core_.member, producer);
+    const Transaction transaction =
+        transaction_of(*core_.member, producer, partition_.place().topic);
     const bool is_part = transaction.has(partition_.place().topic);
     const bool is_due =
         is_part ? transaction.is_decided()
@@ -68,7 +69,8 @@ AppendOutcome PartitionTransactions::check(const ProducerStamp& stamp) const {
     if (stamp.is_marker())
         return due_marker(stamp.id) == stamp ? AppendOutcome::kAppended
                                              : AppendOutcome::kNotInTransaction;
-    const Transaction transaction = transaction_of(*core_.member, stamp.id);
+    const Transaction transaction =
+        transaction_of(*core_.member, stamp.id, partition_.place().topic);
     if (stamp.bare_epoch() < transaction.epoch) return AppendOutcome::kProducerFenced;
     const bool is_in = transaction.accepts_batch(partition_.place().topic, stamp.bare_epoch());
     return is_in ? AppendOutcome::kAppended : AppendOutcome::kNotInTransaction;
@@ -99,7 +101,9 @@ void PartitionTransactions::abort_orphans() {
     if (core_.loop.now_ms() < orphans_due_ms_) return;
     orphans_due_ms_ = core_.loop.now_ms() + kOrphansMs;
     for (const auto& [producer, first] : std::map(partition_.ledger()->open)) {
-        if (transaction_of(*core_.member, producer).has(partition_.place().topic)) continue;
+        if (transaction_of(*core_.member, producer, partition_.place().topic)
+                .has(partition_.place().topic))
+            continue;
         if (has_successor()) return;
         log(LogLevel::kWarn,
             fmt::format("aborting a hanging transaction in partition {}-{}: producer id {} opened "

@@ -7,6 +7,7 @@
 #include "walrus/broker/remote/remote_storage.h"
 #include "walrus/broker/topics/topic_names.h"
 #include "walrus/broker/transactions/implicit_adds.h"
+#include "walrus/broker/transactions/markers.h"
 #include "walrus/records/batch_check.h"
 
 namespace walrus::broker {
@@ -210,13 +211,11 @@ void ClusterRecords::answer(const AppendCall& call, const std::function<void(std
 }
 
 void ClusterRecords::answer(const MarkCall& call, const std::function<void(std::string)>& done) {
-    ClusterPartitionView* partition = find_partition_(call.topic);
-    if (partition == nullptr) return answered_by(done)({.status = no_topic("of a transaction")});
-    const auto mark = [call](Partition& owned, AppendDone reply) {
-        static_cast<ClusterPartition&>(owned).end_transaction(call.producer, call.decided,
-                                                              std::move(reply));
-    };
-    partition->call(mark, AppendDone(answered_by(done)));
+    write_marker(find_partition_(call.topic), call, answered_by(done));
+}
+
+void ClusterRecords::answer(const MarkersCall& call, const std::function<void(std::string)>& done) {
+    write_markers(core_, find_partition_, call, done);
 }
 
 void ClusterRecords::answer(const AddPartitionsCall& call,

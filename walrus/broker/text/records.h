@@ -55,6 +55,7 @@ private:
     void answer(const AddPartitionsCall& call, const std::function<void(std::string)>& done);
     void answer(const HighWatermarksCall& call, const std::function<void(std::string)>& done);
     void answer(const MarkCall& call, const std::function<void(std::string)>& done);
+    void answer(const MarkersCall& call, const std::function<void(std::string)>& done);
     void answer(const CutCall& call, const std::function<void(std::string)>& done);
     void answer(const UploadCall& call, const std::function<void(std::string)>& done);
 

@@ -40,9 +40,9 @@ void ImplicitAdds::send(const Producer& producer) {
         const AppendOutcome outcome =
             core_.member == nullptr ? AppendOutcome::kFailed : append_answer(bytes).outcome;
         if (outcome != AppendOutcome::kAppended) return finish(outcome);
-        const Transaction known = transaction_of(*core_.member, call.producer);
         if (std::ranges::all_of(call.partitions, [&](cluster::TopicId id) {
-                return known.accepts_batch(id, call.epoch);
+                return transaction_of(*core_.member, call.producer, id)
+                    .accepts_batch(id, call.epoch);
             }))
             return finish(outcome);
         core_.member->read_barrier([finish](const Status& status) {

@@ -1,6 +1,7 @@
 #include "walrus/broker/transactions/transaction.h"
 
 #include <algorithm>
+#include <ranges>
 #include <tuple>
 #include <utility>
 
@@ -31,8 +32,12 @@ void add_sorted(std::vector<T>& values, const std::vector<T>& more) {
 }  // namespace
 
 template <class Io>
-void fields(Io& io, wire::Like<Io, Transaction>& v) {
+void header_fields(Io& io, wire::Like<Io, Transaction>& v) {
     io(v.producer, v.epoch, v.asked_as, v.asked_with, v.state, v.timeout_ms, v.began_ms);
+}
+template <class Io>
+void fields(Io& io, wire::Like<Io, Transaction>& v) {
+    header_fields(io, v);
     io(v.partitions, v.offsets);
 }
 
@@ -204,14 +209,31 @@ Transaction find_transaction(const cluster::ClusterState& state, std::string_vie
     return decode_transaction(state.note(transaction_note(name)).text).value_or(Transaction());
 }
 
-Transaction transaction_of(const member::PartitionHost& host, cluster::ProducerId producer) {
-    // The main loop waits for the lock, so the note is decoded afterwards.
-    const std::string bytes = [&] {
-        const member::LockedNotes notes = host.lock_notes();
-        const std::string& name = notes.note(producer_note(producer)).text;
-        return notes.note(transaction_note(name)).text;
-    }();
-    return decode_transaction(bytes).value_or(Transaction());
+Transaction decode_for_partition(std::string_view bytes, cluster::TopicId partition) {
+    wire::Reader reader(as_bytes(bytes), kOffsetsAsOfCommands);
+    std::uint8_t version = 0;
+    std::uint32_t count = 0;
+    Transaction found;
+    reader(version);
+    header_fields(reader, found);
+    reader(count);
+    if ((version != kTransactionVersion && version != kTransactionWithGroups) || !reader.ok() ||
+        reader.left() / sizeof partition < count)
+        return {};
+    const std::byte* const ids = as_bytes(bytes).last(reader.left()).data();
+    if (std::ranges::binary_search(
+            std::views::iota(0U, count), partition, {}, [ids](std::size_t i) {
+                return load_le<cluster::TopicId>(ids + i * sizeof(cluster::TopicId));
+            }))
+        found.partitions = {partition};
+    return found;
+}
+
+Transaction transaction_of(const member::PartitionHost& host, cluster::ProducerId producer,
+                           cluster::TopicId partition) {
+    const member::LockedNotes notes = host.lock_notes();
+    const std::string& name = notes.note(producer_note(producer)).text;
+    return decode_for_partition(notes.note(transaction_note(name)).text, partition);
 }
 
 }  // namespace walrus::broker

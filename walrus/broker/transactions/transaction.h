@@ -101,6 +101,11 @@ std::string encode(const Transaction& transaction);
 std::optional<Transaction> decode_transaction(std::string_view bytes);
 // As the metadata has it; without a producer when it has none.
 Transaction find_transaction(const cluster::ClusterState& state, std::string_view name);
-Transaction transaction_of(const member::PartitionHost& host, cluster::ProducerId producer);
+// Returns the producer's transaction without its offsets and groups, and with no partition except
+// `partition`.  The cost does not grow with the transaction, so it suits every batch and marker.
+Transaction transaction_of(const member::PartitionHost& host, cluster::ProducerId producer,
+                           cluster::TopicId partition = 0);
+// Does the same for the bytes of a transaction.
+Transaction decode_for_partition(std::string_view bytes, cluster::TopicId partition);
 
 }  // namespace walrus::broker

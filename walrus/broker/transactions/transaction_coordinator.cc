@@ -13,6 +13,7 @@
 #include "walrus/broker/notes.h"
 #include "walrus/broker/outcomes.h"
 #include "walrus/broker/transactions/forced_abort.h"
+#include "walrus/broker/transactions/markers.h"
 #include "walrus/cluster/metadata/note_budget.h"
 
 namespace walrus::broker {
@@ -272,9 +273,9 @@ void TransactionCoordinator::advance(const std::string& name) {
     if (active.stored.is_decided()) {
         active.is_busy = true;
         active.markers_left = active.stored.partitions.size() + 1;
-        for (const cluster::TopicId partition : active.stored.partitions)
-            write_marker(name, partition);
-        return on_marker(name);
+        send_markers(core_, {active.stored.partitions, active.stored.producer, active.version},
+                     scope_.token(), [this, name](std::size_t count) { on_markers(name, count); });
+        return on_markers(name, 1);
     }
     if (active.requests.empty()) {
         if (active.stored.is_unfinished()) return;
@@ -397,26 +398,10 @@ void TransactionCoordinator::store(const std::string& name, Transaction next,
 
 // --- markers ---
 
-void TransactionCoordinator::write_marker(const std::string& name, cluster::TopicId partition) {
-    const cluster::Topic* const topic = core_.topic(partition);
-    if (topic == nullptr) return on_marker(name);
-    const auto again = [this, name, partition] {
-        core_.loop.after_ms(kCoordinatorRetryMs,
-                            scope_.guard([=, this] { write_marker(name, partition); }));
-    };
-    const cluster::NodeId leader = core_.leader_of(*topic);
-    if (leader == cluster::kNobody) return again();
-    const Active& active = active_.at(name);
-    const MarkCall call{partition, active.stored.producer, active.version};
-    core_.member->call(
-        leader, encode_call(call), core_.options.call_timeout_ms,
-        scope_.guard([this, name, again](const Result<std::string>& bytes) {
-            append_answer(bytes).outcome == AppendOutcome::kAppended ? on_marker(name) : again();
-        }));
-}
-
-void TransactionCoordinator::on_marker(const std::string& name) {
-    if (--active_.at(name).markers_left == 0) finish(name);
+void TransactionCoordinator::on_markers(const std::string& name, std::size_t count) {
+    std::size_t& left = active_.at(name).markers_left;
+    left -= count;
+    if (left == 0) finish(name);
 }
 
 void TransactionCoordinator::finish(const std::string& name) {

@@ -170,10 +170,8 @@ private:
     void store(const std::string& name, Transaction next, cluster::Settle command,
                std::function<void(StoreResult)> then);
 
-    // Retries until the partition has the marker or is deleted.
-    void write_marker(const std::string& name, cluster::TopicId partition);
-    // Counts one marker, and finishes the transaction after the last one.
-    void on_marker(const std::string& name);
+    // Counts markers, and finishes the transaction after the last one.
+    void on_markers(const std::string& name, std::size_t count);
     // Stores the end of a transaction that has all its markers, and applies its offsets.
     void finish(const std::string& name);
 

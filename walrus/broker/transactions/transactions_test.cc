@@ -32,6 +32,36 @@ protected:
     }
 };
 
+TEST(WideTransaction, OnePartitionIsFoundWithoutReadingTheOffsets) {
+    const Transaction wide{.producer = 7,
+                           .state = TransactionState::kOngoing,
+                           .partitions = {2, 4, 6},
+                           .offsets = {{2, "group"}}};
+    std::string bytes = encode(wide);
+    bytes.pop_back();
+    for (cluster::TopicId id = 1; id < 8; ++id)
+        EXPECT_EQ(decode_for_partition(bytes, id).accepts_batch(id, 0), id % 2 == 0);
+    EXPECT_EQ(decode_for_partition(bytes.substr(0, 50), 2), Transaction());
+}
+
+TEST_F(TransactionsTest, AWideCommitWritesOneMarkerInEachPartition) {
+    constexpr std::int32_t kPartitions = 900;  // Each leader needs two requests.
+    ASSERT_TRUE(world_.create(world_.controller(), {.name = "wide", .partitions = kPartitions}));
+    world_.run_for(1'000);
+    std::vector<TopicPartition> places(kPartitions);
+    for (std::int32_t index = 0; TopicPartition & place : places) place = {"wide", index++};
+    Transactor who = init("p");
+    ASSERT_EQ(ask(who, [&](auto done) { coordinator().add(who, places, done); }), ErrorCode::kNone);
+    ASSERT_EQ(end(who, true), ErrorCode::kNone);
+    world_.run_for(5'000);
+    EXPECT_TRUE(coordinator().committing().empty());
+    for (std::int32_t index = 0; index < kPartitions; ++index) {
+        const auto leader =
+            static_cast<cluster::NodeId>(world_[1].find("wide", index)->info().leader);
+        ASSERT_EQ(world_[leader].find("wide", index)->info().high_watermark, Offset{1});
+    }
+}
+
 TEST_F(TransactionsTest, RecordsAndOffsetsCountTogetherWhenTheyCommit) {
     const Transactor who = init("p");
     write(who, "a", "1");
