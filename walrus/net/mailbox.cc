@@ -28,7 +28,12 @@ void Mailbox::flush(bool wakes) {
         wakes = wakes && !handed_over_.empty() && !std::exchange(is_receive_posted_, true);
     }
     unflushed_.clear();
-    if (wakes) receiver_.post([self = shared_from_this()] { self->receive(); });
+    if (wakes) post_receive();
+}
+
+void Mailbox::post_receive() {
+    constexpr std::size_t kMessagesPerIteration = 512;
+    receiver_.post([self = shared_from_this()] { self->receive(kMessagesPerIteration); });
 }
 
 void Mailbox::close_sender() {
@@ -37,18 +42,24 @@ void Mailbox::close_sender() {
     hooks_.clear();
 }
 
-void Mailbox::receive() {
+void Mailbox::receive(std::size_t max_messages) {
     {
         const std::scoped_lock lock(mutex_);
         is_receive_posted_ = false;
         std::ranges::move(handed_over_, std::back_inserter(received_));
         handed_over_.clear();
     }
-    while (!received_.empty()) {
+    for (; !received_.empty() && max_messages > 0; --max_messages) {
         const Message message = std::move(received_.front());
         received_.pop_front();
         message();
     }
+    if (received_.empty()) return;
+    {
+        const std::scoped_lock lock(mutex_);
+        if (std::exchange(is_receive_posted_, true)) return;
+    }
+    post_receive();
 }
 
 void Mailbox::close_receiver() {

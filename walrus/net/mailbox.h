@@ -43,11 +43,14 @@ public:
 
     // --- on the receiving loop ---
     // Runs the messages that have been handed over.  A message may call this function again.
-    void receive();
+    // After `max_messages`, the others run in a later iteration of the loop.
+    void receive(std::size_t max_messages = SIZE_MAX);
     // Discards the messages that have not run yet and all later ones.
     void close_receiver();
 
 private:
+    void post_receive();
+
     Loop& sender_;
     Loop& receiver_;
 

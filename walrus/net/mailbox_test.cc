@@ -40,6 +40,16 @@ TEST_F(MailboxTest, MessagesAndBatchesKeepTheirOrderAndShareOneWakeUp) {
     EXPECT_EQ(events_, "(ab)c(d)(e)");
 }
 
+TEST_F(MailboxTest, ALongQueueTakesTurnsWithTheReceiversOtherWork) {
+    for (int i = 0; i < 2'000; ++i) send('m');
+    sender_.run();
+    receiver_.post([this] { events_ += '!'; });
+    while (receiver_.run() > 0) {
+    }
+    EXPECT_EQ(events_.size(), 2'001U);
+    EXPECT_LT(events_.find('!'), 1'000U);
+}
+
 TEST_F(MailboxTest, AQuietFlushIsDeliveredWithTheNextWakeUp) {
     items_.enqueue('a');
     mailbox_->flush(false);
