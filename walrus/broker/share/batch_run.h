@@ -18,9 +18,12 @@ struct BatchRun {
         std::size_t size_bytes = 0;  // It is 0 for a marker, and for an aborted or empty batch.
     };
 
-    // Copies the batches of a read that began at `from`.  kCorruption.
+    // Copies the batches of a read that began at `from`.  Compaction merges batches, and a fetch
+    // locks whole ones, so `splits_merged` gives each of their records its own.  The run may then
+    // end before the read.  kCorruption.
     static Result<std::shared_ptr<const BatchRun>> of(Offset from, bool is_read_committed,
-                                                      const FetchedBatches& fetched);
+                                                      const FetchedBatches& fetched,
+                                                      bool splits_merged = false);
 
     // Returns the first batch that ends after `offset`, or null if the read did not cover it.
     const Batch* find(Offset offset) const;

@@ -33,7 +33,7 @@ std::string ShareGroup::stored() const {
 
 void ShareGroup::raise_epoch() {
     epoch_ = epoch_ == INT32_MAX ? 1 : epoch_ + 1;
-    topics_.clear();
+    is_balanced_ = false;
 }
 
 void ShareGroup::expire_members(std::uint64_t now_ms) {
@@ -41,34 +41,80 @@ void ShareGroup::expire_members(std::uint64_t now_ms) {
         raise_epoch();
 }
 
-// Every partition gets a member and every member a partition of each of its topics, in turn.
+// Every partition gets a member and every member a partition.  A slot is one such pair, and has the
+// partition of its number modulo their count.
+void ShareGroup::rebalance(Subscribers& topic, std::map<std::string, std::size_t>& loads) {
+    auto earlier = std::exchange(topic.assigned, {});
+    const std::uint32_t partitions = topic.shape.partitions;
+    if (partitions == 0) return;
+    const std::size_t slots = std::max<std::size_t>(partitions, topic.members.size());
+    std::vector<std::size_t> free(partitions);
+    for (std::size_t slot = 0; slot < slots; ++slot) ++free[slot % partitions];
+
+    // The remainder goes to members that are not busier than the others.  Those that have it
+    // already are preferred.
+    const std::size_t share = slots / topic.members.size();
+    std::vector<std::pair<std::size_t, std::string>> ranked;
+    for (const std::string& id : topic.members) {
+        const std::size_t held = earlier[id].size();
+        const std::size_t other = loads[id] -= held;
+        ranked.emplace_back(2 * other + (held > share ? 0 : 1), id);
+    }
+    std::ranges::sort(ranked);
+    const auto quota = [&](std::size_t rank) {
+        return share + (rank < slots % ranked.size() ? 1 : 0);
+    };
+    for (std::size_t rank = 0; rank < ranked.size(); ++rank) {
+        const std::string& id = ranked[rank].second;
+        std::vector<std::uint32_t>& own = topic.assigned[id];
+        for (const std::uint32_t partition : earlier[id]) {
+            if (own.size() == quota(rank) || partition >= partitions || free[partition] == 0)
+                continue;
+            own.push_back(partition);
+            --free[partition];
+        }
+        loads[id] += quota(rank);
+    }
+    std::uint32_t next = 0;
+    for (std::size_t rank = 0; rank < ranked.size(); ++rank) {
+        for (auto& own = topic.assigned[ranked[rank].second]; own.size() < quota(rank);
+             --free[next]) {
+            while (free[next] == 0) ++next;
+            own.push_back(next);
+        }
+    }
+}
+
+void ShareGroup::rebalance(const FindTopic& find_topic) {
+    is_balanced_ = true;
+    for (auto& [name, topic] : topics_) topic.members.clear();
+    std::map<std::string, std::size_t> loads;
+    for (const auto& [id, member] : members_) {
+        for (const std::string& name : member.topics) {
+            Subscribers& topic = topics_[name];
+            topic.members.push_back(id);
+            loads[id] += topic.assigned[id].size();
+        }
+    }
+    std::erase_if(topics_, [](const auto& each) { return each.second.members.empty(); });
+    for (auto& [name, topic] : topics_) {
+        topic.shape = find_topic(name);
+        rebalance(topic, loads);
+    }
+}
+
 PartitionIds ShareGroup::assignment_of(const std::string& id, const FindTopic& find_topic) {
     const std::vector<std::string>& names = members_.at(id).topics;
-    if (!topics_.empty() && std::ranges::any_of(names, [&](const std::string& name) {
+    if (is_balanced_ && std::ranges::any_of(names, [&](const std::string& name) {
             return topics_.at(name).shape != find_topic(name);
         }))
         raise_epoch();
-    if (topics_.empty()) {
-        for (const auto& [member_id, member] : members_)
-            for (const std::string& name : member.topics)
-                topics_[name].members.push_back(member_id);
-        std::size_t shift = 0;
-        for (auto& [name, topic] : topics_) {
-            topic.shape = find_topic(name);
-            topic.shift = shift % topic.members.size();
-            shift += topic.shape.partitions;
-        }
-    }
+    if (!is_balanced_) rebalance(find_topic);
     PartitionIds assigned;
     for (const std::string& name : names) {
-        const auto& [shape, members, shift] = topics_.at(name);
-        const auto rank =
-            static_cast<std::size_t>(std::ranges::lower_bound(members, id) - members.begin());
-        const std::size_t turns =
-            shape.partitions == 0 ? 0 : std::max<std::size_t>(shape.partitions, members.size());
-        for (std::size_t turn = (rank + members.size() - shift) % members.size(); turn < turns;
-             turn += members.size())
-            assigned.emplace(shape.id, static_cast<std::int32_t>(turn % shape.partitions));
+        Subscribers& topic = topics_.at(name);
+        for (const std::uint32_t partition : topic.assigned[id])
+            assigned.emplace(topic.shape.id, static_cast<std::int32_t>(partition));
     }
     return assigned;
 }

@@ -67,16 +67,21 @@ public:
 private:
     struct Subscribers {
         TopicShape shape = {};
-        std::vector<std::string> members = {};  // They are sorted.
-        std::size_t shift = 0;                  // The topic's partition 0 goes to this member.
+        std::vector<std::string> members = {};                            // They are sorted.
+        std::map<std::string, std::vector<std::uint32_t>> assigned = {};  // By member.
     };
 
     void raise_epoch();
+    // Balances each topic over its subscribers, and moves as few partitions as possible.
+    void rebalance(const FindTopic& find_topic);
+    // `loads` counts the partitions of each member in all topics.
+    static void rebalance(Subscribers& topic, std::map<std::string, std::size_t>& loads);
     PartitionIds assignment_of(const std::string& id, const FindTopic& find_topic);
 
     std::map<std::string, ShareMember> members_;
     std::int32_t epoch_ = 0;
-    std::map<std::string, Subscribers> topics_;  // It is empty after raise_epoch().
+    std::map<std::string, Subscribers> topics_;
+    bool is_balanced_ = false;  // `topics_` belongs to the current epoch.
 };
 
 }  // namespace walrus::broker

@@ -298,8 +298,8 @@ void SharePartition::read(const Preparations& preparations) {
     auto on_read = [this, self = shared_from_this(), preparations, from = *from, end,
                     is_committed](const FetchedBatches& fetched) {
         if (!check()) return end_preparations(preparations, ErrorCode::kNone, nullptr);
-        const auto run =
-            fetched.status ? BatchRun::of(from, is_committed, fetched) : fetched.status.error();
+        const auto run = fetched.status ? BatchRun::of(from, is_committed, fetched, true)
+                                        : fetched.status.error();
         if (run && (*run)->find(from) != nullptr) {
             reads_.cached = *run;
             context_.cache(*run);

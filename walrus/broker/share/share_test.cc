@@ -4,8 +4,11 @@
 #include <set>
 
 #include "walrus/base/random.h"
+#include "walrus/broker/partition/placed_batches.h"
+#include "walrus/broker/share/batch_run.h"
 #include "walrus/broker/share/delivery_window.h"
 #include "walrus/broker/share/share_group.h"
+#include "walrus/records/batch_copy.h"
 #include "walrus/testing/seed.h"
 
 namespace walrus::broker {
@@ -139,6 +142,51 @@ TEST(ShareAssignment, GivesEachPartitionAMemberAndEachMemberAPartition) {
         }
         EXPECT_EQ(all.size(), partitions);
     }
+}
+
+TEST(ShareAssignment, OnlyThePartitionsOfAJoiningOrLeavingMemberMove) {
+    const auto shape = [](const std::string&) { return TopicShape{{}, 24}; };
+    ShareGroup group("", 0);
+    const auto settle = [&](const std::string& ids) {
+        std::map<std::int32_t, char> owners;
+        for (const char id : ids + ids) {
+            const auto result =
+                group.heartbeat({.member_id = {id}, .topics = {{"jobs"}}}, shape, 9, 1);
+            for (const auto& [topic, partition] : result.assigned.value()) owners[partition] = id;
+        }
+        return owners;
+    };
+    const auto before = settle("abcdfghi");
+    const auto joined = settle("abcdefghi");
+    group.heartbeat({.member_id = "c", .epoch = ShareHeartbeat::kLeaves}, shape, 9, 1);
+    const auto left = settle("abdefghi");
+    for (const auto& [partition, owner] : joined) {
+        EXPECT_TRUE(owner == 'e' || owner == before.at(partition));
+        EXPECT_TRUE(owner == 'c' || owner == left.at(partition));
+    }
+    for (const auto& [id, member] : group.members()) EXPECT_EQ(member.assigned.size(), 3U);
+}
+
+TEST(ShareReads, EachRecordOfAMergedBatchCanBeLockedAlone) {
+    records::RecordBatchBuilder builder;
+    for (const std::int32_t offset : {0, 5, 70}) {
+        builder.skip_to(offset);
+        builder.add({.value = as_bytes(std::string_view("job"))});
+    }
+    builder.skip_to(100);
+    const auto merged = std::make_shared<const std::string>(std::move(builder).finish());
+    FetchedBatches fetched;
+    fetched.is_compacted = true;
+    ASSERT_TRUE(
+        place_batches(std::vector<StoredBatch>{{Offset(), 3, as_bytes(*merged)}}, merged, fetched));
+    const SharedRun run = BatchRun::of(Offset{2}, false, fetched, true).value();
+    ASSERT_EQ(run->batches.size(), 3U);
+    EXPECT_EQ(run->find(Offset{2})->end, Offset{6});
+    const auto last =
+        records::RecordBatchView::parse(as_bytes(run->bytes_of(*run->find(Offset{6}))));
+    EXPECT_EQ(last->base_offset(), 70);
+    EXPECT_TRUE(last->verify(records::Gaps::kTaken));
+    EXPECT_EQ(run->find(Offset{99})->size_bytes, 0U);
 }
 
 TEST(ShareConfigs, RejectValuesOutsideTheirBounds) {
