@@ -15,7 +15,7 @@ set_source_files_properties(${remote_sources} ${remote_tests} PROPERTIES WALRUS_
 walrus_room(broker
   HEADERS broker.h broker_options.h call_codec.h cluster_broker.h cluster_notebook.h core.h
           counters.h latency_histogram.h notes.h outcomes.h proposer.h timed_env.h turns.h types.h
-          worker_pool.h cancel_scope.h
+          worker_pool.h cancel_scope.h leader_probe.h
           groups/consumer_group.h groups/group_types.h groups/groups.h
           groups/kept_groups.h groups/offsets.h partition/abort_search.h partition/batch_cursor.h
           partition/expiry.h partition/local_reads.h partition/partition.h
@@ -83,6 +83,7 @@ walrus_room(broker
           share/share_group.cc share/share_groups.cc share/share_partition.cc
           share/share_sessions.cc share/state_writer.cc
           groups/group_operations.cc share/share_operations.cc transactions/markers.cc
+          leader_probe.cc
   DEPS    walrus::base walrus::cluster_member walrus::cluster_segments walrus::env walrus::net
           walrus::objectstore walrus::protocol walrus::records walrus::wal
   PRIVATE_DEPS fmt::fmt
@@ -106,7 +107,7 @@ walrus_room(broker
           ${remote_tests}
           share/share_test.cc groups/group_operations_test.cc cluster_notebook_test.cc
           compaction/lost_outputs_test.cc compaction/compaction_plan_test.cc
-          cancel_scope_test.cc
+          cancel_scope_test.cc peer_questions_test.cc
   TEST_DEPS walrus::testing
   FUZZERS call_fuzz.cc compaction/compaction_fuzz.cc transactions/transaction_fuzz.cc
           upgrade/offset_record_fuzz.cc

@@ -12,6 +12,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -224,6 +225,9 @@ public:
                                                std::uint32_t index) = 0;
 
     virtual ClusterDescription cluster() const = 0;
+    // Reports true once this broker has all metadata that was committed before the call, and each
+    // of `leaders` has responded since.  Otherwise it reports false within 50 ms.
+    virtual void confirm_leaders(std::set<BrokerId> leaders, std::function<void(bool)> done) = 0;
     virtual std::vector<std::string> topic_names() const = 0;
     // kNotFound.
     virtual Result<TopicDescription> describe(std::string_view topic) const = 0;

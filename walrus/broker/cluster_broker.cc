@@ -131,6 +131,7 @@ void ClusterBroker::close() {
     records_.close();
     offsets_.close();
     trims_.close();
+    leader_probe_.close();
     for (const auto& shard : shards_) shard->close();
 }
 

@@ -26,6 +26,7 @@
 #include "walrus/broker/cluster_notebook.h"
 #include "walrus/broker/core.h"
 #include "walrus/broker/groups/offsets.h"
+#include "walrus/broker/leader_probe.h"
 #include "walrus/broker/partition/partition_trim.h"
 #include "walrus/broker/partition/partition_view.h"
 #include "walrus/broker/proposer.h"
@@ -67,6 +68,9 @@ public:
     std::unique_ptr<LoopBroker> attach(const std::vector<net::Loop*>& loops,
                                        std::uint32_t index) override;
     ClusterDescription cluster() const override;
+    void confirm_leaders(std::set<BrokerId> leaders, std::function<void(bool)> done) override {
+        leader_probe_.confirm(std::move(leaders), std::move(done));
+    }
     std::vector<std::string> topic_names() const override;
     Result<TopicDescription> describe(std::string_view topic) const override;
     PartitionView* find(std::string_view topic, std::int32_t partition) const override;
@@ -141,6 +145,7 @@ private:
     TransactionCoordinator transactions_{core_};
     ClusterOffsets offsets_;
     TrimQueue trims_;
+    LeaderProbe leader_probe_{core_};
     ReassignmentMonitor reassignments_{core_};
     ClusterNotebook notebook_{core_, proposer_};
     std::vector<std::unique_ptr<ShardClient>> shards_;  // The first is the main shard.

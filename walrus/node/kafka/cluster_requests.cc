@@ -77,19 +77,14 @@ void describe_cluster(const Context& context, MetadataResponse& response) {
                                     .rack = std::move(address.rack)});
 }
 
-// A client that has lost a leader asks others within a millisecond, when they have not heard of it
-// yet; and who is told of a dead leader, or of none, asks again a second later.  So what nodes say
-// of each other is told a moment later, when there is a successor.
+// A client that has lost a leader asks other brokers before they have noticed the failure.  If it
+// learns of a dead leader or of none, it asks again only after a second.  A response therefore
+// waits this long for a successor, unless its leaders prove to be alive.
 constexpr std::uint64_t kNewsMs = 50;
 constexpr std::uint64_t kLookMs = 10;
 constexpr std::uint64_t kElectionMs = 500;
 
 using MetadataAnswer = std::shared_ptr<WaitingAnswer<MetadataResponse>>;
-
-bool is_led_elsewhere(const MetadataTopicResponse& topic, broker::BrokerId self) {
-    return std::ranges::any_of(topic.partitions,
-                               [&](const auto& part) { return part.leader_id != self; });
-}
 
 bool has_no_leader(const MetadataTopicResponse& topic) {
     return std::ranges::any_of(topic.partitions,
@@ -144,6 +139,23 @@ void look_again(const Context& context, const MetadataAnswer& answer, std::uint6
         if (context.alive.expired()) return;
         visit_in_steps(context, 0, answer->response.topics.size(), refresh, decide);
     });
+}
+
+// Holds a response that names other leaders until they are confirmed or may have been replaced.
+void await_leaders(const Context& context, const MetadataAnswer& answer) {
+    const broker::ClusterDescription cluster = context.broker.cluster();
+    std::set<broker::BrokerId> leaders;
+    for (const MetadataTopicResponse& topic : answer->response.topics)
+        for (const auto& partition : topic.partitions)
+            if (partition.leader_id != cluster.self) leaders.insert(partition.leader_id);
+    if (!cluster.metadata || leaders.empty()) return;
+    context.broker.confirm_leaders(
+        std::move(leaders), [context, answer, asked_ms = context.loop.now_ms()](bool are_alive) {
+            if (context.alive.expired()) return;
+            const std::uint64_t waited_ms = std::min(context.loop.now_ms() - asked_ms, kNewsMs);
+            look_again(context, answer, are_alive ? 0 : kNewsMs - waited_ms,
+                       asked_ms + kElectionMs);
+        });
 }
 
 // Describes the topic at `index` of the response, and creates it if it is missing and may be.
@@ -291,13 +303,7 @@ void handle(const Context& context, MetadataRequest request, Call call) {
     };
     visit_in_steps(context, 0, names.size(), describe, [context, answer, asked] {
         describe_cluster(context, answer->response);
-        const broker::ClusterDescription cluster = context.broker.cluster();
-        const bool is_hearsay =
-            cluster.metadata && asked->topics &&
-            std::ranges::any_of(answer->response.topics, [&](const MetadataTopicResponse& topic) {
-                return is_led_elsewhere(topic, cluster.self);
-            });
-        if (is_hearsay) look_again(context, answer, kNewsMs, context.loop.now_ms() + kElectionMs);
+        if (asked->topics) await_leaders(context, answer);
     });
 }
 

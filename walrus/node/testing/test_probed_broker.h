@@ -73,6 +73,10 @@ public:
     void get(std::string_view topic, broker::RecordCallback done) override;
 
     // --- only forwarded ---
+    void confirm_leaders(std::set<broker::BrokerId> leaders,
+                         std::function<void(bool)> done) override {
+        real_->confirm_leaders(std::move(leaders), std::move(done));
+    }
     std::vector<std::string> topic_names() const override { return real_->topic_names(); }
     broker::TopicUuid topic_uuid(std::string_view topic) const override {
         return real_->topic_uuid(topic);

@@ -1,0 +1,25 @@
+// Requests that a broker can answer although it is neither the controller nor the leader.
+#include "walrus/broker/testing/test_transactions.h"
+
+namespace walrus::broker {
+namespace {
+
+using PeerQuestions = TransactionalWorld;
+
+TEST_F(PeerQuestions, LiveLeadersAreConfirmedWithoutAPauseAndADeadOneIsNot) {
+    world_.network().set_delay_ms(1);
+    world_.run_for(1'000);
+    const cluster::NodeId asked = world_.controller() % 3 + 1;
+    std::optional<bool> are_alive;
+    world_[asked].confirm_leaders({1, 2, 3}, [&](bool result) { are_alive = result; });
+    world_.run_for(15);
+    EXPECT_EQ(are_alive, true);
+    world_.kill(asked % 3 + 1);
+    world_[asked].confirm_leaders({1, 2, 3}, [&](bool result) { are_alive = result; });
+    world_.run_for(50);
+    EXPECT_EQ(are_alive, false);
+}
+
+}  // namespace
+
+}  // namespace walrus::broker
