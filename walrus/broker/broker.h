@@ -225,6 +225,9 @@ public:
                                                std::uint32_t index) = 0;
 
     virtual ClusterDescription cluster() const = 0;
+    // Like cluster(), with the progress of each broker as the controller knows it.  The result has
+    // no controller if that one does not respond.
+    virtual void describe_quorum(std::function<void(const ClusterDescription&)> done) = 0;
     // Reports true once this broker has all metadata that was committed before the call, and each
     // of `leaders` has responded since.  Otherwise it reports false within 50 ms.
     virtual void confirm_leaders(std::set<BrokerId> leaders, std::function<void(bool)> done) = 0;

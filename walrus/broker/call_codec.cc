@@ -96,14 +96,28 @@ template <class Io>
 void fields(Io& io, Like<Io, MarkersAnswer>& answer) {
     io(answer.written);
 }
+template <class Io>
+void fields(Io&, Like<Io, QuorumCall>&) {}
+template <class Io>
+void fields(Io& io, Like<Io, QuorumAnswer>& answer) {
+    io(answer.replicated);
+}
 
 namespace {
 
 constexpr std::uint8_t kVersion = 1;
 
-enum class AnswerKind : std::uint8_t { kAppend, kGet, kRead, kHighWatermarks, kCut, kMarkers };
+enum class AnswerKind : std::uint8_t {
+    kAppend,
+    kGet,
+    kRead,
+    kHighWatermarks,
+    kCut,
+    kMarkers,
+    kQuorum
+};
 constexpr AnswerKind last_of(AnswerKind) {
-    return AnswerKind::kMarkers;
+    return AnswerKind::kQuorum;
 }
 
 template <class Answer>
@@ -177,6 +191,9 @@ std::string encode_answer(const CutAnswer& answer) {
 std::string encode_answer(const MarkersAnswer& answer) {
     return encode(AnswerKind::kMarkers, answer);
 }
+std::string encode_answer(const QuorumAnswer& answer) {
+    return encode(AnswerKind::kQuorum, answer);
+}
 
 Result<AppendAnswer> decode_append_answer(std::string_view bytes) {
     return decode<AppendAnswer>(AnswerKind::kAppend, bytes);
@@ -195,6 +212,9 @@ Result<CutAnswer> decode_cut_answer(std::string_view bytes) {
 }
 Result<MarkersAnswer> decode_markers_answer(std::string_view bytes) {
     return decode<MarkersAnswer>(AnswerKind::kMarkers, bytes);
+}
+Result<QuorumAnswer> decode_quorum_answer(std::string_view bytes) {
+    return decode<QuorumAnswer>(AnswerKind::kQuorum, bytes);
 }
 
 }  // namespace broker

@@ -101,8 +101,14 @@ struct MarkersCall {
     bool operator==(const MarkersCall&) const = default;
 };
 
+// Report how much of the metadata log each broker has, if you are the controller.  It is sent from
+// cluster version 8 on.
+struct QuorumCall {
+    bool operator==(const QuorumCall&) const = default;
+};
+
 using Call = std::variant<AppendCall, GetCall, ReadCall, MarkCall, AddPartitionsCall,
-                          HighWatermarksCall, CutCall, UploadCall, MarkersCall>;
+                          HighWatermarksCall, CutCall, UploadCall, MarkersCall, QuorumCall>;
 
 struct AppendAnswer {
     AppendOutcome outcome = AppendOutcome::kFailed;
@@ -127,6 +133,9 @@ struct CutAnswer {
 struct MarkersAnswer {
     std::vector<cluster::TopicId> written = {};  // The other markers may still be written.
 };
+struct QuorumAnswer {
+    std::map<cluster::NodeId, cluster::Index> replicated = {};
+};
 
 std::string encode_call(const Call& call);
 Result<Call> decode_call(std::string_view bytes);
@@ -137,6 +146,7 @@ std::string encode_answer(const ReadAnswer& answer);
 std::string encode_answer(const HighWatermarksAnswer& answer);
 std::string encode_answer(const CutAnswer& answer);
 std::string encode_answer(const MarkersAnswer& answer);
+std::string encode_answer(const QuorumAnswer& answer);
 // kCorruption, kUnsupported: what came is no such answer.
 Result<AppendAnswer> decode_append_answer(std::string_view bytes);
 Result<GetAnswer> decode_get_answer(std::string_view bytes);
@@ -144,5 +154,6 @@ Result<ReadAnswer> decode_read_answer(std::string_view bytes);
 Result<HighWatermarksAnswer> decode_high_watermarks_answer(std::string_view bytes);
 Result<CutAnswer> decode_cut_answer(std::string_view bytes);
 Result<MarkersAnswer> decode_markers_answer(std::string_view bytes);
+Result<QuorumAnswer> decode_quorum_answer(std::string_view bytes);
 
 }  // namespace walrus::broker

@@ -301,6 +301,23 @@ void ClusterBroker::time_down_brokers() {
     core_.later([this] { time_down_brokers(); }, kIntervalMs);
 }
 
+void ClusterBroker::describe_quorum(std::function<void(const ClusterDescription&)> done) {
+    ClusterDescription known = cluster();
+    if (core_.member == nullptr || known.controller < 0 || known.controller == known.self ||
+        core_.state().cluster_version() < cluster::kClusterVersion8)
+        return done(known);
+    auto on_response = [known = std::move(known),
+                        done = std::move(done)](const Result<std::string>& bytes) mutable {
+        const QuorumAnswer progress =
+            bytes ? decode_quorum_answer(*bytes).value_or(QuorumAnswer()) : QuorumAnswer();
+        known.metadata->replicated.assign(progress.replicated.begin(), progress.replicated.end());
+        if (progress.replicated.empty()) known.controller = -1;
+        done(known);
+    };
+    core_.member->call(core_.member->controller(), encode_call(QuorumCall()),
+                       core_.options.call_timeout_ms, std::move(on_response));
+}
+
 ClusterDescription ClusterBroker::cluster() const {
     ClusterDescription cluster;
     if (core_.member == nullptr) return cluster;

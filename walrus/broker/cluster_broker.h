@@ -68,6 +68,7 @@ public:
     std::unique_ptr<LoopBroker> attach(const std::vector<net::Loop*>& loops,
                                        std::uint32_t index) override;
     ClusterDescription cluster() const override;
+    void describe_quorum(std::function<void(const ClusterDescription&)> done) override;
     void confirm_leaders(std::set<BrokerId> leaders, std::function<void(bool)> done) override {
         leader_probe_.confirm(std::move(leaders), std::move(done));
     }

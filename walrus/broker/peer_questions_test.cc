@@ -20,6 +20,23 @@ TEST_F(PeerQuestions, LiveLeadersAreConfirmedWithoutAPauseAndADeadOneIsNot) {
     EXPECT_EQ(are_alive, false);
 }
 
+TEST_F(PeerQuestions, EveryBrokerDescribesTheQuorumAndTheProducersOfItsReplicas) {
+    make("t");
+    const Transactor who = init("open");
+    write(who, "t", "record");
+    world_.run_for(500);
+    for (const cluster::NodeId id : world_.running()) {
+        std::size_t described = 0;
+        world_[id].describe_quorum([&](const ClusterDescription& cluster) {
+            described = cluster.metadata->replicated.size();
+        });
+        EXPECT_TRUE(world_.run_until([&] { return described == 3; }));
+        const auto producers = world_.producers(*world_.partition(id, "t"));
+        ASSERT_TRUE(producers);
+        EXPECT_EQ(producers->at(0).transaction_from, Offset{0});
+    }
+}
+
 }  // namespace
 
 }  // namespace walrus::broker

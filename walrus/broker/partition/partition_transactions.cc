@@ -15,14 +15,16 @@ namespace walrus::broker {
 using cluster::ProducerStamp;
 
 Result<std::vector<ProducerInfo>> PartitionTransactions::producers() const {
-    const records::TransactionLedger* const known = partition_.ledger();
-    if (known == nullptr) return not_leader(partition_.place().name);
     const cluster::Topic* const found = partition_.topic();
-    if (found == nullptr) return no_topic(partition_.place().name);
+    if (found == nullptr) return not_leader(partition_.place().name);
+    const cluster::ProducerTable* const table = core_.leads(*found)
+                                                    ? core_.member->producers(found->id)
+                                                    : core_.member->replica_producers(*found);
+    if (table == nullptr) return not_leader(partition_.place().name);
+    const records::TransactionLedger* const known = &table->transactions();
     const Offset end = partition_.high_watermark(*found);
     std::vector<ProducerInfo> all;
-    for (const auto& [id, producer] :
-         core_.member->producers(partition_.place().topic)->producers()) {
+    for (const auto& [id, producer] : table->producers()) {
         all.push_back({static_cast<std::int64_t>(id), producer.epoch,
                        static_cast<std::int32_t>((producer.next_sequence - 1) & INT32_MAX)});
         if (const auto open = known->open.find(id); open != known->open.end())

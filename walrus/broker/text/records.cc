@@ -234,6 +234,13 @@ void ClusterRecords::answer(const HighWatermarksCall& call,
     done(encode_answer(led));
 }
 
+void ClusterRecords::answer(const QuorumCall&, const std::function<void(std::string)>& done) {
+    QuorumAnswer progress;
+    if (core_.member != nullptr)
+        progress.replicated = core_.cluster_member->metadata_facts().replicated;
+    done(encode_answer(progress));
+}
+
 void ClusterRecords::answer(const CutCall& call, const std::function<void(std::string)>& done) {
     if (core_.remote_storage != nullptr) return core_.remote_storage->serve(call, done);
     const std::string broker = "broker " + std::to_string(core_.self());

@@ -54,6 +54,20 @@ const records::TransactionLedger* PartitionHost::replica_transactions(
     return is_known ? &replica->producers().transactions() : nullptr;
 }
 
+const cluster::ProducerTable* PartitionHost::replica_producers(
+    const cluster::Topic& partition) const {
+    static const cluster::ProducerTable kNone;
+    if (!partition.last().has_replica(self().node)) return nullptr;
+    for (auto at = partition.segments.rbegin(); at != partition.segments.rend(); ++at) {
+        const cluster::Replica* const replica =
+            parts_.segments->node().replica({partition.id, at->first});
+        if (replica != nullptr && replica->knows_producers() && replica->trusted().length > 0)
+            return &replica->producers();
+        if (at->second.length > 0) return nullptr;
+    }
+    return &kNone;
+}
+
 std::optional<Offset> PartitionHost::replica_end(cluster::TopicId topic) const {
     const cluster::Replica* const replica = parts_.segments->last_replica(topic);
     if (replica == nullptr || !replica->has_recovered_high_watermark()) return std::nullopt;

@@ -154,6 +154,9 @@ public:
     // Returns the transactions as of readable_end(), from this broker's replica of the last
     // segment. Returns null if that replica has no records yet.  Valid until the next call.
     const records::TransactionLedger* replica_transactions(cluster::TopicId topic) const;
+    // Returns the producers as this broker's replicas have them, or null if they do not know them
+    // or the broker is no replica of the last segment.  Valid until the next call.
+    const cluster::ProducerTable* replica_producers(const cluster::Topic& partition) const;
     // Returns the end of this broker's replica of the last segment, committed or not.  Returns
     // nothing if the broker has no sound replica of it, or has not recovered its high watermark.
     std::optional<Offset> replica_end(cluster::TopicId topic) const;

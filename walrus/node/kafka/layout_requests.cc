@@ -4,6 +4,7 @@
 
 #include "walrus/broker/topics/topic_config_table.h"
 #include "walrus/node/kafka/requests.h"
+#include "walrus/node/kafka/waiting_answer.h"
 
 namespace walrus::node::kafka {
 
@@ -43,6 +44,34 @@ std::vector<QuorumMember> quorum_members(const broker::MetadataLogInfo& log,
     return members;
 }
 
+DescribeQuorumResponse quorum_response(const DescribeQuorumRequest& request,
+                                       const broker::ClusterDescription& cluster) {
+    const broker::MetadataLogInfo log = cluster.metadata.value_or(broker::MetadataLogInfo());
+    const QuorumPartition ours{
+        .error = cluster.controller < 0 ? ErrorCode::kNotLeaderOrFollower : ErrorCode::kNone,
+        .leader_id = cluster.controller,
+        .leader_epoch = static_cast<std::int32_t>(log.term),
+        .high_watermark = static_cast<std::int64_t>(log.commit_index),
+        .voters = quorum_members(log, log.voters),
+        .observers = quorum_members(log, log.learners)};
+    DescribeQuorumResponse response;
+    for (const AskedQuorum& topic : request.topics) {
+        response.topics.push_back({topic.name});
+        for (const auto [index] : topic.partitions)
+            response.topics.back().partitions.push_back(
+                topic.name == "__cluster_metadata" && index == 0
+                    ? ours
+                    : QuorumPartition{index, ErrorCode::kUnknownTopicOrPartition});
+    }
+    for (const auto& [id, address] : log.addresses) {
+        const std::size_t colon = address.rfind(':');
+        const std::int64_t port = broker::config_number(address.substr(colon + 1)).value_or(0);
+        response.nodes.push_back(
+            {id, {{"PEER", address.substr(0, colon), static_cast<std::uint16_t>(port)}}});
+    }
+    return response;
+}
+
 }  // namespace
 
 void handle(const Context& context, DescribeTopicPartitionsRequest request, Call call) {
@@ -75,31 +104,12 @@ void handle(const Context& context, DescribeTopicPartitionsRequest request, Call
 void handle(const Context& context, DescribeQuorumRequest request, Call call) {
     if (!call.asker.may(Operation::kDescribe, Resource::kCluster))
         return call.answer(DescribeQuorumResponse{ErrorCode::kClusterAuthorizationFailed});
-    const broker::ClusterDescription cluster = context.broker.cluster();
-    const broker::MetadataLogInfo log = cluster.metadata.value_or(broker::MetadataLogInfo());
-    const QuorumPartition ours{
-        .error = cluster.controller < 0 ? ErrorCode::kNotLeaderOrFollower : ErrorCode::kNone,
-        .leader_id = cluster.controller,
-        .leader_epoch = static_cast<std::int32_t>(log.term),
-        .high_watermark = static_cast<std::int64_t>(log.commit_index),
-        .voters = quorum_members(log, log.voters),
-        .observers = quorum_members(log, log.learners)};
-    DescribeQuorumResponse response;
-    for (const AskedQuorum& topic : request.topics) {
-        response.topics.push_back({topic.name});
-        for (const auto [index] : topic.partitions)
-            response.topics.back().partitions.push_back(
-                topic.name == "__cluster_metadata" && index == 0
-                    ? ours
-                    : QuorumPartition{index, ErrorCode::kUnknownTopicOrPartition});
-    }
-    for (const auto& [id, address] : log.addresses) {
-        const std::size_t colon = address.rfind(':');
-        const std::int64_t port = broker::config_number(address.substr(colon + 1)).value_or(0);
-        response.nodes.push_back(
-            {id, {{"PEER", address.substr(0, colon), static_cast<std::uint16_t>(port)}}});
-    }
-    call.answer(response);
+    context.broker.describe_quorum([request = std::move(request),
+                                    answer = make_waiting_answer<DescribeQuorumResponse>(std::move(
+                                        call))](const broker::ClusterDescription& cluster) {
+        answer->response = quorum_response(request, cluster);
+        answer->send();
+    });
 }
 
 }  // namespace walrus::node::kafka

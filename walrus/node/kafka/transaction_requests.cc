@@ -286,7 +286,15 @@ void read_timestamps(const std::shared_ptr<TimestampLookup>& lookup, std::size_t
             producer.last_timestamp = batch->max_timestamp();
         lookup->loop.post([=] { read_timestamps(lookup, index + 1, alive); });
     };
-    lookup->partition->read(lookup->producers[index].last_batch_offset, 1, false, on_fetched);
+    const Offset from = lookup->producers[index].last_batch_offset;
+    if (lookup->partition->is_led_here())
+        return lookup->partition->read(from, 1, false, on_fetched);
+    const auto read = [from, now_ms = lookup->loop.now_ms()](broker::Partition& replica,
+                                                             broker::FetchCallback reply) {
+        replica.fetch_as_follower(replica.weak_from_this(), from, 1, {.since_ms = now_ms},
+                                  std::move(reply));
+    };
+    lookup->partition->call(read, broker::FetchCallback(on_fetched));
 }
 
 ActiveProducer active_producer(const broker::ProducerInfo& info) {

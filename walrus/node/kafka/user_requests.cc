@@ -96,6 +96,10 @@ const char* fault_of(const AlterableQuota& quota) {
     if (name && (name->empty() || name->size() > kLongestUser))
         return "a user name must have 1 to 1,024 bytes";
     for (const QuotaChange& change : quota.changes) {
+        // Strimzi's user operator removes every quota that it does not set.
+        if (change.removes &&
+            (change.key == "request_percentage" || change.key == "controller_mutation_rate"))
+            continue;
         if (std::ranges::find(kLimitNames, change.key) == kLimitNames.end())
             return "unknown quota; expected producer_byte_rate, consumer_byte_rate, request_rate "
                    "or connections";

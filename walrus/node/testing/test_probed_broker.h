@@ -73,6 +73,9 @@ public:
     void get(std::string_view topic, broker::RecordCallback done) override;
 
     // --- only forwarded ---
+    void describe_quorum(std::function<void(const broker::ClusterDescription&)> done) override {
+        done(cluster());
+    }
     void confirm_leaders(std::set<broker::BrokerId> leaders,
                          std::function<void(bool)> done) override {
         real_->confirm_leaders(std::move(leaders), std::move(done));
