@@ -1,15 +1,17 @@
 set(remote_sources
-  bucket.cc bucket_owner.cc checkpoint_format.cc checkpoint_reader.cc checkpoint_writer.cc
-  cleaner.cc cluster_cut.cc extent_cache.cc extent_damage.cc location_check.cc object_commit.cc
-  object_filler.cc object_format.cc offloader.cc partition_cuts.cc remote_context.cc
-  remote_reader.cc remote_storage.cc restore.cc tiering_plan.cc topic_restorer.cc uploader.cc
-  topics/history_loader.cc topics/stored_topic.cc upkeep/bucket_scrubber.cc
-  upkeep/checkpoint_expiry.cc upkeep/object_rewrite.cc upkeep/recaller.cc upkeep/rewriter.cc)
-list(TRANSFORM remote_sources PREPEND remote/)
+  remote/bucket.cc remote/bucket_owner.cc remote/checkpoint_format.cc remote/checkpoint_reader.cc
+  remote/checkpoint_writer.cc remote/cleaner.cc remote/cluster_cut.cc remote/extent_cache.cc
+  remote/extent_damage.cc remote/location_check.cc remote/object_commit.cc remote/object_filler.cc
+  remote/object_format.cc remote/offloader.cc remote/partition_cuts.cc remote/remote_context.cc
+  remote/remote_reader.cc remote/remote_storage.cc remote/restore.cc remote/tiering_plan.cc
+  remote/topic_restorer.cc remote/uploader.cc remote/topics/history_loader.cc
+  remote/topics/stored_topic.cc remote/upkeep/bucket_scrubber.cc
+  remote/upkeep/checkpoint_expiry.cc remote/upkeep/object_rewrite.cc remote/upkeep/recaller.cc
+  remote/upkeep/rewriter.cc)
 set(remote_tests
-  bucket_safety_test.cc bucket_test.cc extent_cache_test.cc object_format_test.cc restore_test.cc
-  tiering_test.cc topics/topic_restore_test.cc upkeep/upkeep_test.cc)
-list(TRANSFORM remote_tests PREPEND remote/)
+  remote/bucket_safety_test.cc remote/bucket_test.cc remote/extent_cache_test.cc
+  remote/object_format_test.cc remote/restore_test.cc remote/tiering_test.cc
+  remote/topics/topic_restore_test.cc remote/upkeep/upkeep_test.cc)
 set_source_files_properties(${remote_sources} ${remote_tests} PROPERTIES WALRUS_BATCH remote)
 
 walrus_room(broker
