@@ -111,6 +111,7 @@ TEST_F(BucketSafety, AnOfflinePartitionAndItsUnfinishedCommitGivePartialCheckpoi
     ASSERT_TRUE(world.create(world.controller(), {.name = "single", .assignments = {{victim}}}));
     running.make("partner");
     running.make("other");
+    running.write(running.init("open"), "single", "open");
     const Texts uploaded = running.fill("single", 3);
     const CheckpointId complete = running.checkpoint();
     const Transactor producer = running.init("producer");

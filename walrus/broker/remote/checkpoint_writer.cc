@@ -10,6 +10,7 @@
 #include "walrus/broker/mutants.h"
 #include "walrus/broker/notes.h"
 #include "walrus/broker/outcomes.h"
+#include "walrus/broker/remote/checkpoint_reader.h"
 #include "walrus/broker/remote/extent_damage.h"
 #include "walrus/broker/remote/object_format.h"
 #include "walrus/cluster/metadata/entry_classes.h"
@@ -76,6 +77,23 @@ void add_remote_log(CheckpointPartition& partition, const cluster::ClusterData& 
     normalize_aborted(partition.aborted);
 }
 
+bool has_unstable_extents(const cluster::RemoteLog* log) {
+    return log != nullptr && log->stable_end() < log->end();
+}
+
+// Fills in where these partitions end in an earlier checkpoint, if that is readable.  It blocks.
+Status load_cuts(objectstore::ObjectStore& store, CheckpointId id,
+                 std::map<cluster::TopicId, PartitionCut>& cuts) {
+    const auto visit = [&](CheckpointEntry entry) {
+        auto* const stored = std::get_if<CheckpointPartition>(&entry);
+        if (stored != nullptr && cuts.contains(stored->id) && !stored->extents.empty())
+            cuts[stored->id] = {.end = stored->end, .aborted = std::move(stored->aborted)};
+    };
+    const Result<Manifest> manifest = read_manifest(store, id);
+    const Status status = manifest ? for_each_entry(store, *manifest, visit) : manifest.error();
+    return status || is_unusable(status.error()) ? Status() : status;
+}
+
 }  // namespace
 
 std::optional<LastCheckpoint> last_checkpoint(const cluster::ClusterState& state) {
@@ -136,7 +154,20 @@ void CheckpointWriter::cut() {
         for (const auto& [id, entry] : pending_) ++topics_[entry.first_partition].unfinished;
         remind_at_ms_ = announce_at_ms_ = core_.loop.now_ms() + kReminderMs;
         progress_ms_ = core_.loop.now_ms();
-        begin_round();
+        // Only the previous checkpoint knows the transactions in the unstable extents of an offline
+        // partition.
+        const auto earlier = std::make_shared<std::map<cluster::TopicId, PartitionCut>>();
+        for (const auto& [id, entry] : pending_)
+            if (entry.is_offline && has_unstable_extents(core_.state().data().remote_log(id)))
+                earlier->try_emplace(id);
+        const std::optional<LastCheckpoint> last = last_checkpoint(core_.state());
+        if (earlier->empty() || !last) return begin_round();
+        run([&store = remote_.store(), id = last->id,
+             earlier] { return load_cuts(store, id, *earlier); },
+            [this, earlier] {
+                for (auto& [id, stored] : *earlier) pending_.at(id).cut = std::move(stored);
+                begin_round();
+            });
     };
     cut_ = std::make_shared<ClusterCut>(
         core_, parts_.transactions, parts_.must_finish && manifest_.version >= kCheckpointFormat2,
@@ -186,10 +217,14 @@ Result<bool> CheckpointWriter::add_partition(CutEntry& entry, PendingTopic& whol
     CheckpointPartition& partition = entry.partition;
     if (!entry.is_offline && has_lost_cut(*topic, cut))
         return Error{Errc::kBusy, fmt::format("partition {} has lost records", topic->name)};
-    const bool is_uploaded = !entry.is_offline && UploadGoal{cut.stable, cut.end}.is_reached(view);
-    if (!is_uploaded && awaits_upload(entry, view)) return false;
+    const bool is_uploaded = UploadGoal{cut.stable, cut.end}.is_reached(view) &&
+                             (!entry.is_offline || cut.end > view.stable_uploaded_end());
+    if ((entry.is_offline || !is_uploaded) && awaits_upload(entry, view)) return false;
+    if (!is_uploaded && !entry.is_offline && has_unstable_extents(view.log) &&
+        core_.leader_of(*topic) == cluster::kNobody)
+        return Error{Errc::kBusy, fmt::format("partition {} has no leader", topic->name)};
     partition.end =
-        entry.is_offline
+        entry.is_offline && !is_uploaded
             ? std::max({view.stable_uploaded_end(), topic->last().base, entry.log_start})
             : cut.end;
     partition.start = std::min(std::max(entry.log_start, topic->retained_start()), partition.end);

@@ -5,8 +5,10 @@
 
 #include "walrus/base/text.h"
 #include "walrus/broker/remote/bucket.h"
+#include "walrus/broker/remote/checkpoint_writer.h"
 #include "walrus/broker/remote/lost_ranges.h"
 #include "walrus/broker/remote/object_format.h"
+#include "walrus/broker/remote/upkeep/suspect_objects.h"
 #include "walrus/cluster/metadata/damage_list.h"
 #include "walrus/cluster/metadata/placement.h"
 
@@ -54,7 +56,24 @@ Offset replaceable_start(const cluster::ClusterData& data, const cluster::Topic&
     return has_leader ? start : Offset{UINT64_MAX};
 }
 
+void note_suspects(Core& core, const std::vector<PartitionExtent>& extents) {
+    constexpr std::size_t kSuspectsBytes = 16 << 10;
+    std::set<cluster::ObjectId> known = suspect_objects(core.state());
+    const cluster::KeptNote& stored = core.state().note(kSuspectObjectsNote);
+    std::string text;
+    for (auto each = extents.begin(); each != extents.end() && text.size() < kSuspectsBytes; ++each)
+        if (known.insert(each->extent.object).second)
+            text += std::to_string(each->extent.object) + " ";
+    if (text.empty()) return;
+    text += stored.text;
+    text.resize(text.rfind(' ', kSuspectsBytes) + 1);
+    core.member->propose(
+        cluster::SetNotes{{{kSuspectObjectsNote, std::move(text), stored.version}}},
+        [](const auto&) {});
+}
+
 void replace_or_list(Core& core, const std::vector<PartitionExtent>& extents) {
+    note_suspects(core, extents);
     const cluster::ClusterData& data = core.state().data();
     std::map<cluster::TopicId, Offset> replaceable;
     cluster::ForgetExtents command;
@@ -74,8 +93,12 @@ void replace_or_list(Core& core, const std::vector<PartitionExtent>& extents) {
         }
         if (!is_forgotten || extent->base < local) lost.push_back({each.topic, *extent});
     }
-    if (!command.from.empty()) core.member->propose(std::move(command), [](const auto&) {});
     list_damage(core, lost);
+    if (command.from.empty()) return;
+    core.member->propose(std::move(command), [](const auto&) {});
+    // The newest checkpoint probably needs these extents, so the next one is due.
+    core.member->propose(cluster::SetNotes{{{kCheckpointRequestNote, "requested"}}},
+                         [](const auto&) {});
 }
 
 }  // namespace

@@ -194,6 +194,10 @@ bool RemoteStorage::is_checkpoint_due() const {
     // After a recovery or a fence, another cluster may have deleted objects of this metadata.
     if (last && cluster::generation_of(last->id) != own_claim()->generation)
         return cleaner_->has_swept();
+    // An incomplete copy of the bucket may have been accepted since.
+    if (!cleaner_->has_swept() &&
+        core_.state().note(kCheckpointProgressNote).text.starts_with("failed: cannot move to"))
+        return false;
     if (!last || core_.state().note(kCheckpointProgressNote).text.starts_with("failed") ||
         core_.state().note(kCheckpointRequestNote).version > cluster::index_of(last->id))
         return true;
@@ -332,6 +336,11 @@ void RemoteStorage::reinitialize(const StatusCallback& done) {
                             const Result<cluster::CommandResult>& result) {
         if (!result) return done(result.error());
         if (alive.expired() || core_.member == nullptr) return done(broker_closed());
+        // What remains is remote history, which the new location lacks.
+        std::vector<PartitionExtent> lost;
+        for (const auto& [id, log] : core_.state().data().remote_logs)
+            lost.push_back({id, log.extents.rbegin()->second});
+        list_damage(core_, lost);
         commit_note(location_.only_location(), [this, &store, claim, done](const Status& status) {
             if (!status) return done(status);
             checks_.run([&store, claim] { return claim_generation(store, claim); }, done);

@@ -9,6 +9,7 @@
 #include "walrus/broker/remote/extent_damage.h"
 #include "walrus/broker/remote/restore.h"
 #include "walrus/broker/remote/topics/stored_topic.h"
+#include "walrus/broker/remote/upkeep/suspect_objects.h"
 #include "walrus/broker/topics/topic_admin.h"
 #include "walrus/broker/topics/topic_config_table.h"
 #include "walrus/cluster/metadata/share_state.h"
@@ -95,23 +96,35 @@ FoundTopic summarize_topic(StoredTopic stored, const TopicRestoreRequest& reques
     return found;
 }
 
-// Lists the range of the bucket that has the topic's objects, and fails if one of them is missing.
-Status check_topic_objects(objectstore::ObjectStore& store, const StoredTopic& stored) {
+// Fails with kCorruption if one of the topic's objects is not listed, or is a suspect and still
+// damaged.
+Status check_topic_objects(RemoteContext& remote, const StoredTopic& stored,
+                           const std::set<cluster::ObjectId>& suspects) {
+    const auto damaged = [&](cluster::ObjectId id) {
+        return Error{Errc::kCorruption,
+                     fmt::format("{} is missing or corrupt, so some records cannot be read; "
+                                 "`walrus-cli checkpoints verify {}` lists the damage",
+                                 object_key(id), remote_name(stored.checkpoint))};
+    };
     std::set<cluster::ObjectId> needed;
-    for (const CheckpointPartition& partition : stored.partitions)
-        for (const CheckpointExtent& each : partition.extents) needed.insert(each.extent.object);
+    for (const CheckpointPartition& partition : stored.partitions) {
+        for (const auto& [extent, object_bytes] : partition.extents) {
+            needed.insert(extent.object);
+            if (!suspects.contains(extent.object)) continue;
+            if (const Status read =
+                    read_back(remote, partition.id, extent, extent.base, extent.end);
+                !read)
+                return is_damage(read.error()) ? damaged(extent.object) : read.error();
+        }
+    }
     while (!needed.empty()) {
         const cluster::ObjectId first = *needed.begin();
-        const auto page = store.list(kObjectsFolder, remote_name(first - 1));
+        const auto page = remote.store().list(kObjectsFolder, remote_name(first - 1));
         if (!page) return page.error();
         for (const std::string& name : page->names)
             if (const auto parsed = parse_remote_name(name); parsed && !parsed->is_unfinished)
                 needed.erase(parsed->id);
-        if (needed.contains(first))
-            return Error{Errc::kCorruption,
-                         fmt::format("{} is missing, so some records cannot be read; `walrus-cli "
-                                     "checkpoints verify {}` lists the damage",
-                                     object_key(first), remote_name(stored.checkpoint))};
+        if (needed.contains(first)) return damaged(first);
     }
     return {};
 }
@@ -182,11 +195,13 @@ void restore_topic(Core& core, TopicAdmin& admin, member::Jobs& jobs, const Buck
         return respond(Error{Errc::kResourceExhausted,
                              fmt::format("{} restores are running, which is the limit; retry later",
                                          cluster::kMaxTopicRestores)});
-    auto work = [&store = core.options.remote->store(), claim, request]() -> Result<FoundTopic> {
-        WALRUS_RETURN_IF_ERROR(check_ownership(store, claim));
-        auto stored = find_stored_topic(store, request.checkpoint, claim.generation, request.topic);
+    auto work = [&remote = *core.options.remote, suspects = suspect_objects(core.state()), claim,
+                 request]() -> Result<FoundTopic> {
+        WALRUS_RETURN_IF_ERROR(check_ownership(remote.store(), claim));
+        auto stored =
+            find_stored_topic(remote.store(), request.checkpoint, claim.generation, request.topic);
         if (!stored) return stored.error();
-        const Status present = check_topic_objects(store, *stored);
+        const Status present = check_topic_objects(remote, *stored, suspects);
         if (!present && present.error().code != Errc::kCorruption) return present.error();
         // A damaged checkpoint may be all that is left, but the operator must choose it.
         if (!present && !request.checkpoint)

@@ -58,6 +58,9 @@ void HistoryLoader::load() {
 
 void HistoryLoader::propose_next() {
     if (commands_.empty()) return end({});
+    std::erase_if(commands_.front().notes, [&](const cluster::Note& note) {
+        return note.expect_version && core_.state().note(note.name).version != 0;
+    });
     commands_.front().fence_version = fence_version_;
     core_.member->propose(
         commands_.front(), scope_.guard([this](const Result<cluster::CommandResult>& result) {

@@ -61,9 +61,12 @@ public:
              use != notes.end() && use->first.starts_with(prefix); ++use) {
             const std::string_view group = cluster::parse_share_use_note(use->first).second;
             const auto state = notes.find(cluster::share_state_note(group, stored));
-            if (state == notes.end()) continue;
+            const auto named = notes.find(cluster::share_group_note(group));
+            if (state == notes.end() || named == notes.end()) continue;
             cluster::RestoreHistory& command =
-                with_space(2 * (kEntryCostBytes + group.size()) + state->second.size());
+                with_space(3 * (kEntryCostBytes + group.size()) + state->second.size());
+            if (share_groups_.emplace(group).second)
+                command.notes.push_back({named->first, named->second, 0});
             command.notes.push_back({cluster::share_state_note(group, id), state->second});
             command.notes.push_back({cluster::share_use_note(id, group), use->second});
         }
@@ -91,6 +94,7 @@ private:
     }
 
     std::deque<cluster::RestoreHistory> commands_;
+    std::set<std::string> share_groups_;  // A command creates each of them, unless it exists.
     std::size_t used_bytes_ = 0;
 };
 
@@ -135,6 +139,7 @@ Result<StoredTopic> load_topic(objectstore::ObjectStore& store, CheckpointId id,
         }
         notes.clear();
     }));
+    stored.share_notes.merge(notes);  // The groups themselves follow the last partition.
     // The partitions after a gap are orphans of an earlier release.
     for (auto& [index, partition] : found)
         if (index == std::ssize(stored.partitions))

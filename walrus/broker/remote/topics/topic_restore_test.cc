@@ -1,7 +1,9 @@
 // Restores of one topic into a running cluster.
+#include "walrus/broker/remote/extent_damage.h"
 #include "walrus/broker/remote/topics/stored_topic.h"
 #include "walrus/broker/testing/test_remote.h"
 #include "walrus/cluster/metadata/command_codec.h"
+#include "walrus/cluster/metadata/share_state.h"
 
 namespace walrus::broker {
 namespace {
@@ -101,6 +103,45 @@ TEST_F(RestoreOfTopic, ALostCheckpointLeavesNoHiddenTopicAndAMissingObjectIsRepo
     ASSERT_TRUE(world.run_until([&] { return has_succeeded.has_value(); }));
     EXPECT_EQ(has_succeeded, false);
     EXPECT_TRUE(world.run_until([&] { return running.data().topics.empty(); }));
+}
+
+TEST_F(RestoreOfTopic, ACheckpointWithKnownCorruptionIsRestoredOnlyByName) {
+    running.make("t");
+    running.fill("t", 5);
+    const CheckpointId id = running.checkpoint();
+    const cluster::TopicId partition = running.topic("t").id;
+    const cluster::Extent extent = *running.data().remote_log(partition)->find({});
+    ASSERT_TRUE(world.drop(1, "t"));
+    bucket.objects.at(object_key(extent.object))[30] ^= 1;
+    report_damage(world[1].remote_storage()->core(), {{partition, extent}});
+    world.run_for(500);
+    EXPECT_FALSE(running.restore_topic({.topic = "t"}));
+    const auto restored = running.restore_topic({.topic = "t", .checkpoint = id});
+    ASSERT_TRUE(restored);
+    EXPECT_TRUE(restored->warnings.at(0).starts_with(object_key(extent.object)));
+}
+
+TEST_F(RestoreOfTopic, AShareGroupThatWasDeletedSinceReturnsWithItsState) {
+    running.make("t");
+    running.fill("t", 5);
+    const cluster::TopicId old = running.topic("t").id;
+    const std::string state = encode(cluster::ShareState{.start = Offset{2}});
+    cluster::SetNotes group{{{cluster::share_group_note("g"), "1"},
+                             {cluster::share_state_note("g", old), state},
+                             {cluster::share_use_note(old, "g"), "1"}}};
+    world.member(1).propose(group, [](const auto&) {});
+    world.run_for(500);
+    ASSERT_NE(running.checkpoint(), 0U);
+    for (cluster::Note& note : group.notes) note.text.clear();
+    world.member(1).propose(group, [](const auto&) {});
+    world.run_for(500);
+    for (const char* name : {"first", "second"}) {
+        ASSERT_TRUE(running.restore_topic({.topic = "t", .new_name = name, .with_groups = true}));
+        world.run_for(5'000);
+        const cluster::ClusterState& now = world.member(1).state();
+        EXPECT_NE(now.note(cluster::share_group_note("g")).version, 0U);
+        EXPECT_EQ(now.note(cluster::share_state_note("g", running.topic(name).id)).text, state);
+    }
 }
 
 TEST(RestoreOfLargeTopic, ItsCommandsAreSmallAndGoFromTheNewestExtentToTheOldest) {
