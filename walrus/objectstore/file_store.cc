@@ -71,6 +71,7 @@ public:
         return {};
     }
 
+    Result<std::string> check_versioning() override { return std::string(); }
     const std::string& url() const override { return url_; }
     void cancel() override {}  // A call to the file system cannot be interrupted.
 

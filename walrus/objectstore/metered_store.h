@@ -52,6 +52,8 @@ public:
     Status remove(const std::vector<std::string>& keys) override {
         return count(kDelete, store_.remove(keys), 0);
     }
+    // The permissions for this call are optional, so its failures are not counted.
+    Result<std::string> check_versioning() override { return store_.check_versioning(); }
     const std::string& url() const override { return store_.url(); }
     void cancel() override { store_.cancel(); }
 

@@ -50,6 +50,8 @@ public:
     virtual Result<Listing> list(const std::string& folder, const std::string& after) = 0;
     // Deletes up to kKeysPerRemoval objects.  A key that does not exist is no error.
     virtual Status remove(const std::vector<std::string>& keys) = 0;
+    // Returns a warning if the store may keep deleted objects as old versions, and otherwise "".
+    virtual Result<std::string> check_versioning() = 0;
 
     // Returns the location as an operator would write it, without a trailing slash.
     virtual const std::string& url() const = 0;

@@ -81,6 +81,7 @@ public:
                 if (objects_.erase(key) > 0) on_change(key);
         });
     }
+    Result<std::string> check_versioning() override { return std::string(); }
     const std::string& url() const override { return url_; }
     void cancel() override {}
 

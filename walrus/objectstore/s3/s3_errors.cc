@@ -62,12 +62,13 @@ bool Rejection::has_expired_credentials() const {
 }
 
 Error Rejection::to_error(std::string_view permission, std::string_view credential_source) const {
-    const Errc kind = code == "NoSuchKey" ? Errc::kNotFound
-                      : status == 412     ? Errc::kAlreadyExists
-                      : status == 416     ? Errc::kCorruption
-                      : status == 501     ? Errc::kUnsupported
-                      : is_transient()    ? Errc::kIo
-                                          : Errc::kInvalidArgument;
+    const bool is_absent = code == "NoSuchKey" || code == "NoSuchLifecycleConfiguration";
+    const Errc kind = is_absent        ? Errc::kNotFound
+                      : status == 412  ? Errc::kAlreadyExists
+                      : status == 416  ? Errc::kCorruption
+                      : status == 501  ? Errc::kUnsupported
+                      : is_transient() ? Errc::kIo
+                                       : Errc::kInvalidArgument;
     std::string text = fmt::format("the server responded with status {}", status);
     if (!code.empty()) text += fmt::format(" ({}: {})", code, message);
     if (const std::string next = advice(*this, permission, credential_source); !next.empty())

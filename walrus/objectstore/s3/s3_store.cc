@@ -10,6 +10,7 @@
 #include "walrus/base/printable.h"
 #include "walrus/http/url.h"
 #include "walrus/objectstore/s3/credential_chain.h"
+#include "walrus/objectstore/s3/lifecycle.h"
 #include "walrus/objectstore/s3/s3_errors.h"
 
 namespace walrus::objectstore::s3 {
@@ -85,6 +86,7 @@ public:
         return list_prefix(folder, folder + "/", after);
     }
     Status remove(const std::vector<std::string>& keys) override;
+    Result<std::string> check_versioning() override;
     const std::string& url() const override { return url_; }
     void cancel() override { http_.cancel(); }
 
@@ -274,6 +276,33 @@ Result<Listing> S3Store::list_prefix(const std::string& subject, const std::stri
         if (std::exchange(operation.query["continuation-token"], token) == token)
             return failure(operation, Errc::kIo, "the server repeats an empty page");
     }
+}
+
+Result<std::string> S3Store::check_versioning() {
+    const auto versioning = execute({.verb = "read the versioning state of",
+                                     .permission = "s3:GetBucketVersioning",
+                                     .names_object = false,
+                                     .query = {{"versioning", ""}}});
+    if (!versioning) return versioning.error();
+    pugi::xml_document document;
+    document.load_buffer(versioning->body.data(), versioning->body.size());
+    // A bucket whose versioning is suspended still keeps its earlier versions.
+    const std::string_view state = document.child("VersioningConfiguration").child_value("Status");
+    if (state != "Enabled" && state != "Suspended") return std::string();
+    const auto rules = execute({.verb = "read the lifecycle rules of",
+                                .permission = "s3:GetLifecycleConfiguration",
+                                .names_object = false,
+                                .query = {{"lifecycle", ""}}});
+    if (!rules && rules.error().code != Errc::kNotFound)
+        return fmt::format(
+            "the bucket is versioned, so deleted records stay in it unless a lifecycle rule "
+            "expires noncurrent versions; {}",
+            rules.error().message);
+    if (rules && expires_noncurrent_versions(rules->body, prefix_)) return std::string();
+    return fmt::format(
+        "deleted records stay in {}, because the bucket is versioned and its noncurrent versions "
+        "never expire; add a lifecycle rule with NoncurrentVersionExpiration for the whole prefix",
+        url_);
 }
 
 Status S3Store::remove_singly(const std::vector<std::string>& keys) {

@@ -10,6 +10,7 @@
 #include <future>
 #include <thread>
 
+#include "walrus/objectstore/s3/lifecycle.h"
 #include "walrus/objectstore/s3/s3_errors.h"
 #include "walrus/testing/sim_clock.h"
 #include "walrus/testing/sim_env.h"
@@ -179,6 +180,39 @@ TEST_F(CredentialRenewalTest, RejectedCredentialsAreRenewedBeforeTheNextRequest)
     release_.set_value();
     EXPECT_FALSE(store_->get_whole("objects/revoked"));
     EXPECT_EQ(token_in_use(), "second");
+}
+
+TEST(Lifecycle, OnlyARuleForAllVersionsOfAllObjectsCounts) {
+    const auto expires = [](const std::string& filter, const std::string& status = "Enabled",
+                            const std::string& spared = "0") {
+        return expires_noncurrent_versions(
+            "<LifecycleConfiguration><Rule><Filter>" + filter + "</Filter><Status>" + status +
+                "</Status><NoncurrentVersionExpiration><NoncurrentDays>7</NoncurrentDays>"
+                "<NewerNoncurrentVersions>" +
+                spared +
+                "</NewerNoncurrentVersions></NoncurrentVersionExpiration>"
+                "</Rule></LifecycleConfiguration>",
+            "w/");
+    };
+    EXPECT_TRUE(expires(""));
+    EXPECT_TRUE(expires("<Prefix>w/</Prefix>"));
+    EXPECT_FALSE(expires("<Prefix>w/checkpoints/</Prefix>"));
+    EXPECT_FALSE(expires("<And><Prefix>w/</Prefix><Tag><Key>k</Key></Tag></And>"));
+    EXPECT_FALSE(expires("<ObjectSizeGreaterThan>9</ObjectSizeGreaterThan>"));
+    EXPECT_FALSE(expires("", "Disabled"));
+    EXPECT_FALSE(expires("", "Enabled", "1"));
+}
+
+TEST_F(S3StoreTest, AVersionedBucketGetsAWarningIfItsRulesAreDenied) {
+    server_.Get("/bucket", [](const httplib::Request& request, httplib::Response& response) {
+        if (request.has_param("lifecycle"))
+            return reject_with(403, "AccessDenied")(request, response);
+        response.body =
+            "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>";
+    });
+    start();
+    EXPECT_NE(store_->check_versioning().value_or("").find("s3:GetLifecycleConfiguration"),
+              std::string::npos);
 }
 
 }  // namespace
