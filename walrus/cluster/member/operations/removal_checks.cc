@@ -95,21 +95,25 @@ Status check_remaining_voters(const cluster::ClusterState& state, const raft::Co
 Status check_replica_can_move(const cluster::ClusterState& state, cluster::NodeId broker,
                               const cluster::Topic& topic, const cluster::Segment& segment,
                               bool is_stuck) {
-    if (cluster::is_disposable(state, topic, segment)) return {};
+    if (cluster::is_disposable(state, topic, segment) || is_only_in_bucket(state, topic, segment))
+        return {};
     const std::string partition = cluster::public_partition_name(topic);
+    const char* const loss = state.data().remote_log(topic.id) == nullptr
+                                 ? "data loss"
+                                 : "loss of the records that are not in the object store";
     if (is_stuck)
         return removal_error(
             "segment {} of partition {} is waiting for offline replicas, so broker {} cannot give "
-            "up its replica; start the brokers that are down, or accept the data loss with `{}`",
-            segment.number, partition, broker, unclean_seal_command(partition));
+            "up its replica; start the brokers that are down, or accept the {} with `{}`",
+            segment.number, partition, broker, loss, unclean_seal_command(partition));
     if (has_no_live_replica(state, segment))
         return removal_error(
             "broker {} is down and has the last replica of {} of partition {}; start it so that "
-            "the records can be replicated, or accept the data loss with `{}`",
+            "the records can be replicated, or accept the {} with `{}`",
             broker,
             topic.is_companion() ? "the compacted records"
                                  : fmt::format("segment {}", segment.number),
-            partition, unclean_seal_command(partition));
+            partition, loss, unclean_seal_command(partition));
     // ChangeReplicas never leaves a segment with fewer live replicas than this.
     const std::size_t needed =
         std::min<std::size_t>({segment.ack_quorum, topic.config.ack_quorum,

@@ -9,6 +9,7 @@
 
 #include "walrus/base/coverage_mark.h"
 #include "walrus/base/log.h"
+#include "walrus/cluster/metadata/damage_list.h"
 #include "walrus/cluster/metadata/output_status.h"
 #include "walrus/cluster/metadata/placement.h"
 #include "walrus/cluster/segments/repair/missing_replicas.h"
@@ -16,26 +17,56 @@
 namespace walrus::member {
 namespace {
 
+// Returns the offset up to which reads can fall back to the object store.
+Offset uploaded_end_of(const cluster::ClusterState& state, const cluster::Topic& partition) {
+    const cluster::RemoteLog* const log = state.data().remote_log(partition.id);
+    return log == nullptr ? Offset() : log->stable_end();
+}
+
+// Describes discarded offsets.  Without `uploaded_end`, it is unknown which ones were uploaded.
+std::string describe_offsets(Offset first, Offset end, std::optional<Offset> uploaded_end) {
+    if (!uploaded_end)
+        return fmt::format(
+            "offsets {} to {} are readable only as far as they were uploaded to the object store",
+            first.value, end.value - 1);
+    const Offset lost = std::clamp(*uploaded_end, first, end);
+    if (lost == first) return fmt::format("offsets {} to {} are lost", first.value, end.value - 1);
+    std::string text =
+        fmt::format("offsets {} to {} are kept in the object store", first.value, lost.value - 1);
+    if (lost < end)
+        text += fmt::format(", and any records at offsets {} to {} are lost", lost.value,
+                            end.value - 1);
+    return text;
+}
+
 // Describes the records that commands after index `since` gave up, the newest first.
 std::vector<std::string> describe_losses(const cluster::ClusterState& state,
-                                         const cluster::Topic& partition, cluster::Index since) {
+                                         const cluster::Topic& partition, cluster::Index since,
+                                         std::optional<Offset> uploaded_end) {
     constexpr std::size_t kListedSegments = 3;
     std::vector<std::string> losses;
-    std::size_t count = 0;
+    std::size_t lost_count = 0;  // These two count the segments that are not listed.
+    std::size_t kept_count = 0;
     const Offset start = std::max(partition.log_start_offset(), partition.compacted.end);
     for (const auto& [number, segment] : std::views::reverse(partition.segments)) {
         if (segment.lost_records == 0 || segment.version <= since || segment.end() <= start)
             continue;
-        if (++count > kListedSegments) continue;
+        if (losses.size() == kListedSegments) {
+            ++(segment.end() <= uploaded_end.value_or(Offset()) ? kept_count : lost_count);
+            continue;
+        }
         losses.push_back(fmt::format(
-            "segment {} of partition {} was sealed with {} records; offsets {} to {} are lost",
-            number, partition.name, segment.length, segment.base.value + segment.length,
-            segment.end().value - 1));
+            "segment {} of partition {} was sealed with {} records; {}", number, partition.name,
+            segment.length,
+            describe_offsets(segment.base + segment.length, segment.end(), uploaded_end)));
     }
-    if (count > kListedSegments)
+    if (lost_count > 0)
         losses.push_back(
-            fmt::format("{} earlier segments lost records too (see `walrus-cli cluster segments`)",
-                        count - kListedSegments));
+            fmt::format("{} earlier segments lost {} too (see `walrus-cli cluster segments`)",
+                        lost_count, uploaded_end ? "records" : "their replicas"));
+    if (kept_count > 0)
+        losses.push_back(
+            fmt::format("{} earlier segments are kept in the object store", kept_count));
     const cluster::Compacted& compacted = partition.compacted;
     const cluster::Topic* const output = state.topic(compacted.companion);
     if (output == nullptr) return losses;
@@ -44,16 +75,52 @@ std::vector<std::string> describe_losses(const cluster::ClusterState& state,
         if (segment.lost_records == 0 || segment.version <= since || first >= compacted.end)
             continue;
         losses.push_back(
-            fmt::format("the compacted records of partition {} at offsets {} to {} are lost",
-                        partition.name, first.value, first.value + segment.lost_records - 1));
+            fmt::format("the compacted records of partition {} at {}", partition.name,
+                        describe_offsets(first, first + segment.lost_records, uploaded_end)));
     }
     return losses;
+}
+
+// Returns true if commands after index `since` gave up offsets that only unstable extents cover.
+// Only a restore can read those.
+bool has_losses_in_checkpoints(const cluster::ClusterState& state, const cluster::Topic& partition,
+                               cluster::Index since) {
+    const cluster::RemoteLog* const log = state.data().remote_log(partition.id);
+    if (log == nullptr) return false;
+    const Offset stable_end = log->stable_end();
+    return std::ranges::any_of(partition.segments, [&](const auto& entry) {
+        const cluster::Segment& segment = entry.second;
+        return segment.version > since && std::max(segment.base + segment.length, stable_end) <
+                                              std::min(segment.end(), log->end());
+    });
 }
 
 }  // namespace
 
 bool has_no_live_replica(const cluster::ClusterState& state, const cluster::Segment& segment) {
     return segment.length > 0 && cluster::live_replicas(state.data(), segment) == 0;
+}
+
+bool is_only_in_bucket(const cluster::ClusterState& state, const cluster::Topic& topic,
+                       const cluster::Segment& segment) {
+    if (!has_no_live_replica(state, segment) ||
+        state.cluster_version() < cluster::kClusterVersion7 ||
+        cluster::is_unused_output(state, topic))
+        return false;
+    const cluster::Topic& partition =
+        topic.is_companion() ? *cluster::compacted_partition(state, topic) : topic;
+    const cluster::RemoteLog* const log = state.data().remote_log(partition.id);
+    // An upload from before the last compaction could bring deleted keys back.
+    if (log == nullptr || (topic.is_companion() && log->compaction_output != topic.id))
+        return false;
+    const Offset base =
+        topic.is_companion() ? partition.compacted.base + segment.base.value : segment.base;
+    const Offset end = base + segment.length;
+    if (end > log->stable_end()) return false;
+    for (const cluster::Extent* extent = log->find(std::max(base, partition.log_start_offset()));
+         extent != nullptr && extent->base < end; extent = log->find(extent->end))
+        if (cluster::is_listed_as_damaged(state.data(), partition.id, *extent)) return false;
+    return true;
 }
 
 cluster::UncleanSeal discard_last_segment(const cluster::Topic& output, std::uint64_t wall_ms) {
@@ -68,7 +135,8 @@ UncleanSealer::UncleanSealer(const OperationContext& context, const cluster::Top
     : context_(context),
       partition_(partition.id),
       reason_(std::move(reason)),
-      started_at_(context.state.applied_index()) {}
+      started_at_(context.state.applied_index()),
+      uploaded_end_(uploaded_end_of(context.state, partition)) {}
 
 OperationStep UncleanSealer::step() {
     const cluster::Topic* const partition = context_.state.topic(partition_);
@@ -147,8 +215,22 @@ bool UncleanSealer::seal_outputs(const cluster::Topic& partition) {
 }
 
 Result<std::string> UncleanSealer::report(const cluster::Topic& partition) const {
+    std::optional<Offset> uploaded_end;
+    if (was_needed_ || uploaded_end_ == Offset())
+        uploaded_end = std::min(uploaded_end_, uploaded_end_of(context_.state, partition));
     std::vector<std::string> parts =
-        describe_losses(context_.state, partition, was_needed_ ? started_at_ : 0);
+        describe_losses(context_.state, partition, was_needed_ ? started_at_ : 0, uploaded_end);
+    if (!parts.empty() &&
+        has_losses_in_checkpoints(context_.state, partition, was_needed_ ? started_at_ : 0))
+        parts.push_back(
+            fmt::format("the latest checkpoints have some of the lost records, which followed an "
+                        "open transaction; before they expire, run `walrus-cli topics restore {} "
+                        "--as NEW --checkpoint ID` with a checkpoint from before this seal",
+                        partition.name.substr(0, partition.name.find('/'))));
+    if (!parts.empty() && uploaded_end_ != Offset() &&
+        !context_.state.note(cluster::kDamageNote).text.empty())
+        parts.emplace_back(
+            "some objects are missing or corrupt, so run `walrus-cli checkpoints verify`");
     if (needs_upgrade_) {
         parts.push_back(fmt::format(
             "partition {} has sealed segments without a live replica, and discarding them requires "

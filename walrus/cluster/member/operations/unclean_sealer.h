@@ -13,6 +13,10 @@ namespace walrus::member {
 
 // Returns true if the segment is sealed and has records, but no replica on a running broker.
 bool has_no_live_replica(const cluster::ClusterState& state, const cluster::Segment& segment);
+// Returns true if the segment has no live replica, but can be discarded without a loss, because the
+// object store has all of its records, and none of them is known to be damaged.
+bool is_only_in_bucket(const cluster::ClusterState& state, const cluster::Topic& topic,
+                       const cluster::Segment& segment);
 // Returns the command that discards an output's last segment, which must be sealing.
 cluster::UncleanSeal discard_last_segment(const cluster::Topic& output, std::uint64_t wall_ms);
 
@@ -39,6 +43,9 @@ private:
     const std::string reason_;
     const cluster::Index started_at_;
     PendingCommands pending_;
+    // The object store had the earlier offsets when the request began.  Later uploads pass over
+    // gaps.
+    const Offset uploaded_end_;
     bool was_needed_ = false;
     bool needs_upgrade_ = false;  // A sealed segment is lost, and cannot be discarded yet.
 };
