@@ -25,7 +25,8 @@ walrus_room(node
           memory/memory_report.cc cgroups.cc usable_cores.cc
           admin/http_message.cc admin/http_router.cc config/ephemeral.cc
           config/maintenance_settings.cc config/object_store_settings.cc
-          remote/object_store_host.cc remote/object_store_report.cc
+          remote/object_store_host.cc remote/object_store_report.cc remote/object_store_routes.cc
+          remote/bucket_operations.cc remote/checkpoint_listing.cc remote/checkpoint_verification.cc
           admin/authentication_metrics.cc config/oauth_settings.cc
           config/share_settings.cc admin/backup_endpoints.cc
           cluster/space_check.cc config/file_watcher.cc config/listener_security.cc reloader.cc

@@ -150,6 +150,7 @@ tests:
       - {series: 'walrus_object_store_checkpoint_interval_seconds{job="walrus", instance="a"}', values: '300x60'}
       - {series: 'walrus_object_store_last_checkpoint_timestamp_seconds{job="drill", instance="c"}', values: '0x60'}
       - {series: 'walrus_object_store_checkpoint_interval_seconds{job="drill", instance="c"}', values: '0x60'}
+      - {series: 'walrus_object_store_incomplete_partitions{job="walrus", instance="a"}', values: '0x54 1x5'}
     promql_expr_test:
       - expr: 'count(ALERTS{alertstate="firing"}) or vector(0)'
         eval_time: 1h
@@ -162,6 +163,7 @@ tests:
       - {series: 'walrus_object_store_corrupt_reads_total{job="walrus", instance="a"}', values: '0x55 1x5'}
       - {series: 'walrus_object_store_upload_lag_bytes{job="walrus", instance="a"}', values: '0+100000000x60'}
       - {series: 'walrus_object_store_last_checkpoint_timestamp_seconds{job="walrus", instance="a"}', values: '0x4 300x55'}
+      - {series: 'walrus_object_store_incomplete_partitions{job="walrus", instance="a"}', values: '0x4 2x55'}
       - {series: 'walrus_object_store_checkpoint_interval_seconds{job="walrus", instance="a"}', values: '300x60'}
     promql_expr_test:
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
@@ -171,6 +173,7 @@ tests:
           - {labels: '{alertname="WalrusObjectMissingOrCorrupt"}', value: 1}
           - {labels: '{alertname="WalrusUploadLagGrows"}', value: 1}
           - {labels: '{alertname="WalrusCheckpointStale"}', value: 1}
+          - {labels: '{alertname="WalrusCheckpointPartial"}', value: 1}
 
   - name: a shrinking share lag, short failures and rare key refreshes raise no alert
     interval: 1m

@@ -170,7 +170,15 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "Cluster {{ $labels.job }} has no recent checkpoint in the object store"
-          description: "A restore would lose everything since the last checkpoint. Run walrus-cli cluster object-store for the cause. An offline partition blocks all checkpoints."
+          description: "A restore would lose everything since the last checkpoint. Run walrus-cli cluster object-store for the cause."
+
+      - alert: WalrusCheckpointPartial
+        expr: max by (job, namespace) (walrus_object_store_incomplete_partitions) > 0
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The last checkpoint of cluster {{ $labels.job }} lacks records of {{ $value }} partitions"
+          description: "A restore from it would lose those records. Run walrus-cli checkpoints describe for the partitions and the reasons."
 
       - alert: WalrusSegmentReplicaLimit
         expr: walrus_segment_replicas / walrus_segment_replicas_limit > 0.8

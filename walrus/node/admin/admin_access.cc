@@ -2,8 +2,12 @@
 
 #include <fmt/format.h>
 
+#include <vector>
+
 namespace walrus::node {
 namespace {
+
+constexpr std::string_view kTopicsPath = "/v1/topics/";
 
 bool is_of_this_machine(const std::string& address) {
     return address.starts_with("127.") || address.starts_with("::ffff:127.") || address == "::1";
@@ -16,14 +20,26 @@ struct Need {
 };
 
 Need need_of(const AdminVisit& visit) {
-    constexpr std::string_view kTopic = "/v1/topics/";
     if (visit.changes || visit.path == kAccessPath) return {Operation::kAlter};
     if (visit.path == "/v1/config") return {Operation::kDescribeConfigs};
-    if (!visit.path.starts_with(kTopic)) return {Operation::kDescribe};
-    const std::string rest = visit.path.substr(kTopic.size());
+    if (!visit.path.starts_with(kTopicsPath)) return {Operation::kDescribe};
+    const std::string rest = visit.path.substr(kTopicsPath.size());
     const std::size_t end = rest.find('/');
     return {end == rest.npos ? Operation::kDescribeConfigs : Operation::kRead, Resource::kTopic,
             rest.substr(0, end)};
+}
+
+// A restore copies records to a name that other ACLs govern, so it also needs access to both
+// topics.
+std::vector<Need> needs_of(const AdminVisit& visit) {
+    if (!visit.changes || !visit.path.starts_with(kTopicsPath) || !visit.path.ends_with("/restore"))
+        return {need_of(visit)};
+    const std::string rest = visit.path.substr(kTopicsPath.size());
+    const std::string source = rest.substr(0, rest.find('/'));
+    return {need_of(visit),
+            {Operation::kRead, Resource::kTopic, source},
+            {Operation::kCreate, Resource::kTopic,
+             visit.restored_as.empty() ? source : visit.restored_as}};
 }
 
 }  // namespace
@@ -58,12 +74,17 @@ Status check_admin_rules(Guard& guard, const AdminVisit& visit) {
             Errc::kFenced,
             fmt::format("no rule of ssl_principal_mapping_rules matches the certificate '{}'",
                         visit.certified)};
-    const Need need = need_of(visit);
-    if (caller.asks(need.operation, need.resource, need.name)) return {};
-    return Error{Errc::kFenced, fmt::format("not authorized: principal '{}' needs an ACL that "
-                                            "allows {} on {} (walrus-cli acls add)",
-                                            caller.name(), operation_name(need.operation),
-                                            resource_text(need.resource, need.name))};
+    for (const Need& need : needs_of(visit)) {
+        if (need.operation == Operation::kCreate &&
+            caller.may_through_cluster(need.operation, need.name))
+            continue;
+        if (caller.asks(need.operation, need.resource, need.name)) continue;
+        return Error{Errc::kFenced, fmt::format("not authorized: principal '{}' needs an ACL that "
+                                                "allows {} on {} (walrus-cli acls add)",
+                                                caller.name(), operation_name(need.operation),
+                                                resource_text(need.resource, need.name))};
+    }
+    return {};
 }
 
 }  // namespace walrus::node

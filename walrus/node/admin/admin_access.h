@@ -24,8 +24,9 @@ struct AdminVisit {
     std::string path = {};
     std::string host = {};
     bool has_tls = false;
-    std::string certified = {};  // "": no certificate.
-    bool has_token = false;      // The right one.
+    std::string certified = {};    // "": no certificate.
+    bool has_token = false;        // The right one.
+    std::string restored_as = {};  // The new name in a request to restore a topic, or "".
 };
 
 // Has the secrets of users, so being on this machine does not open it.

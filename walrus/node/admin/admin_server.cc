@@ -23,6 +23,7 @@
 #include "walrus/node/admin/http_listener.h"
 #include "walrus/node/admin/http_router.h"
 #include "walrus/node/admin/status_page.h"
+#include "walrus/node/remote/object_store_routes.h"
 #include "walrus/protocol/base64.h"
 
 namespace walrus::node {
@@ -114,7 +115,8 @@ HttpQueue classify(std::string_view method, std::string_view path) {
     if (path == "/readyz" || path == "/healthz") return HttpQueue::kReadiness;
     const bool needs_metadata = method == "POST" || path.starts_with("/v1/topic") ||
                                 path == "/v1/groups" || path == "/v1/segments" ||
-                                path == kAccessPath || path.starts_with("/v1/nodes/");
+                                path == kAccessPath || path.starts_with("/v1/nodes/") ||
+                                path.starts_with("/v1/checkpoints");
     return needs_metadata ? HttpQueue::kAfterStartup : HttpQueue::kGeneral;
 }
 
@@ -324,7 +326,8 @@ bool HttpServer::admit(const HttpRequest& request, HttpResponse& response) {
                      .path = request.path,
                      .host = request.peer_address,
                      .has_tls = request.certified_name.has_value(),
-                     .certified = request.certified_name.value_or("")};
+                     .certified = request.certified_name.value_or(""),
+                     .restored_as = request.param("as")};
     const AdminEntry entry = entry_of(request, visit);
     // A request that lacks required credentials gets 401 under any name, so that a browser prompts.
     const bool is_anonymous = !visit.has_token && visit.certified.empty() &&
@@ -427,7 +430,8 @@ void HttpServer::route_operations() {
                  .topic = request.wildcards[0],
                  .to = request.param("to"),
                  .reason = request.param("reason"),
-                 .partition = request.param("partition")},
+                 .partition = request.param("partition"),
+                 .parameters = request.params},
                 response);
     });
     router_.post("/v1/controller/transfer",
@@ -444,12 +448,7 @@ void HttpServer::route_operations() {
     router_.post("/v1/cluster/version/hold", by_verb("version-hold"));
     router_.post("/v1/cluster/version/release", by_verb("version-release"));
     router_.post("/v1/repair", by_verb("repair"));
-    router_.get("/v1/object-store", by_verb("object-store"));
-    router_.post("/v1/object-store/check", by_verb("object-store-check"));
-    router_.post("/v1/object-store/reinitialize", by_verb("object-store-reinitialize"));
-    router_.post("/v1/object-store/take-back", by_verb("object-store-take-back"));
-    router_.post("/v1/object-store/release-earlier", by_verb("object-store-release-earlier"));
-    router_.post("/v1/object-store/checkpoint", by_verb("object-store-checkpoint"));
+    add_object_store_routes(router_, std::bind_front(&HttpServer::operate, this));
 }
 
 void HttpServer::advance_cursor(const HttpRequest& request, HttpResponse& response) {

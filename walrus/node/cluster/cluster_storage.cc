@@ -51,6 +51,7 @@ ClusterStorage::ClusterStorage(StorageParts parts, bool begins)
 ClusterStorage::~ClusterStorage() {
     parts_.loop.cancel(linger_);
     if (object_store_ != nullptr) object_store_->cancel();
+    if (admin_) admin_->close();
     workers_->stop();
     member_.reset();
 }
@@ -316,6 +317,7 @@ void ClusterStorage::abandon() {
     if (predecessor_removal_) predecessor_removal_->stop();
     registry_refresh_.reset();
     if (object_store_ != nullptr) object_store_->cancel();
+    if (admin_) admin_->close();
     broker_->close();
 }
 

@@ -4,6 +4,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -21,6 +22,8 @@ class RemoteStorage;
 
 namespace walrus::node {
 
+class BucketOperations;
+
 using SharedFlag = std::shared_ptr<std::atomic<bool>>;
 using JsonCallback = std::function<void(Result<std::string>)>;
 
@@ -32,7 +35,8 @@ struct OperationRequest {
     std::string to = {};      // ?to=N, of a transfer.
     std::string reason = {};  // ?reason=..., of an unclean seal.
     std::string partition = {};
-    std::string rate_bytes = {};  // Overrides the rate of a scrub.
+    std::string rate_bytes = {};                         // Overrides the rate of a scrub.
+    std::map<std::string, std::string> parameters = {};  // For BucketOperations.
 };
 
 // What a member knows of its cluster: JSON, and families of /metrics.
@@ -61,6 +65,8 @@ public:
     // Answers on the loop, a while later: {"message": what was done}.  kInvalidArgument: there is
     // no such operation, or something of it is missing; the text says what it looks like.
     void operate(const OperationRequest& request, JsonCallback done);
+    // Ends the operations on the object store, whose calls must have been cancelled.
+    void close();
 
 private:
     std::string cluster_json(const ClusterFacts& facts) const;
@@ -70,7 +76,8 @@ private:
     const broker::Broker& broker_;
     member::ClusterMember& member_;
     const net::PeerTransport& transport_;
-    broker::RemoteStorage* const remote_storage_;  // It is null without an object store.
+    broker::RemoteStorage* const remote_storage_;          // It is null without an object store.
+    std::shared_ptr<BucketOperations> bucket_operations_;  // The first request creates it.
 };
 
 }  // namespace walrus::node

@@ -21,6 +21,7 @@
 #include "walrus/node/cluster/scrub_report.h"
 #include "walrus/node/cluster/stop_check.h"
 #include "walrus/node/cluster/version_admin.h"
+#include "walrus/node/remote/bucket_operations.h"
 #include "walrus/node/remote/object_store_report.h"
 
 namespace walrus::node {
@@ -277,7 +278,17 @@ std::string MemberAdmin::nodes_json(const ClusterFacts& facts) const {
                           {"broker_loss", loss_json(facts.worst_loss)}});
 }
 
+void MemberAdmin::close() {
+    if (bucket_operations_ != nullptr) bucket_operations_->close();
+}
+
 void MemberAdmin::operate(const OperationRequest& request, JsonCallback done) {
+    if (BucketOperations::handles(request)) {
+        if (remote_storage_ == nullptr) return done(no_object_store(member_.state()));
+        if (bucket_operations_ == nullptr)
+            bucket_operations_ = std::make_shared<BucketOperations>(*remote_storage_);
+        return bucket_operations_->operate(request, std::move(done));
+    }
     if (request.node.empty() && request.topic.empty() && is_version_verb(request.verb))
         return operate_on_version(member_, request.verb, done);
     if (request.node.empty() && request.topic.empty() && is_object_store_verb(request.verb))

@@ -9,6 +9,8 @@
 
 namespace walrus::node {
 
+// Returns the error for requests to a broker without an object store.
+Error no_object_store(const cluster::ClusterState& state);
 bool is_object_store_verb(std::string_view verb);
 // `storage` is null if the broker has no object store.
 void operate_on_object_store(broker::RemoteStorage* storage, const cluster::ClusterState& state,
