@@ -7,7 +7,12 @@
 namespace walrus::client {
 
 struct KafkaConsumer::Parts {
-    KafkaOptions options;
+    // librdkafka passes the address of the options to its callbacks.
+    struct Options : KafkaOptions {
+        std::string statistics = {};
+    };
+
+    Options options;
     bool in_group = false;
     bool closed = false;
     RdHandle handle = {};
@@ -77,10 +82,16 @@ KafkaConsumer::~KafkaConsumer() {
 Result<std::unique_ptr<KafkaConsumer::Parts>> KafkaConsumer::make_parts(
     KafkaOptions options, const GroupSettings& group) {
     auto parts = std::unique_ptr<Parts>(
-        new Parts{.options = std::move(options), .in_group = !group.group.empty()});
+        new Parts{.options = {std::move(options)}, .in_group = !group.group.empty()});
     auto conf = make_conf(parts->options);
     if (!conf) return std::move(conf).error();
     WALRUS_RETURN_IF_ERROR(apply(conf->get(), group));
+    rd_kafka_conf_set_stats_cb(conf->get(),
+                               [](rd_kafka_t*, char* json, std::size_t size, void* opaque) {
+                                   static_cast<Parts::Options*>(static_cast<KafkaOptions*>(opaque))
+                                       ->statistics.assign(json, size);
+                                   return 0;
+                               });
     auto handle = open_handle(RD_KAFKA_CONSUMER, std::move(*conf), parts->options);
     if (!handle) return std::move(handle).error();
     parts->handle = std::move(*handle);
@@ -150,6 +161,10 @@ std::size_t KafkaConsumer::assigned() const {
     if (rd_kafka_assignment(parts_->handle.get(), &list) != RD_KAFKA_RESP_ERR_NO_ERROR) return 0;
     const RdPartitions owner(list);
     return static_cast<std::size_t>(list->cnt);
+}
+
+std::string KafkaConsumer::take_statistics() {
+    return std::exchange(parts_->options.statistics, {});
 }
 
 Status KafkaConsumer::close() {

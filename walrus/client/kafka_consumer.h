@@ -60,6 +60,9 @@ public:
     Status done_with(const IncomingRecord& record);
     // How many partitions are being read; 0 while a group is still deciding.
     std::size_t assigned() const;
+    // Returns the statistics (JSON) that poll() has received since the last call, or "".  The
+    // property statistics.interval.ms turns them on.
+    std::string take_statistics();
     // Commits, and leaves the group.
     Status close();
 

@@ -105,6 +105,7 @@ void add_verbs(CLI::App& app, Context& context) {
     add_groups(app, context);
     add_offsets(app, context);
     add_backup(app, context);
+    add_checkpoints(app, context);
     add_migrate(app, context);
     add_cluster(app, context);
     add_users(app, context);

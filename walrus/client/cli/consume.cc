@@ -9,6 +9,7 @@
 #include "walrus/base/clock.h"
 #include "walrus/client/cli/print.h"
 #include "walrus/client/cli/record_text.h"
+#include "walrus/client/cli/stalled_fetches.h"
 #include "walrus/client/cli/start_position.h"
 #include "walrus/client/cli/verbs.h"
 #include "walrus/client/kafka_consumer.h"
@@ -75,6 +76,7 @@ public:
           arguments_(arguments),
           consumer_(consumer),
           printer_(printer),
+          stalled_(context, arguments.topic),
           // What is printed to the same terminal would be overwritten by it.
           progress_(context.progress && !context.stdout_terminal, "consuming") {}
 
@@ -84,6 +86,7 @@ public:
             auto event = consumer_.poll(0);
             if (event && event->kind == ConsumerEvent::Kind::kNothing) {
                 std::cout.flush();
+                WALRUS_RETURN_IF_ERROR(stalled_.check(consumer_.take_statistics()));
                 event = consumer_.poll(kPollMs);
             }
             if (!std::cout.good()) return {};  // Told by finish().
@@ -132,10 +135,19 @@ private:
     const ConsumeArguments& arguments_;
     KafkaConsumer& consumer_;
     Printer& printer_;
+    StalledFetches stalled_;
     Progress progress_;
     std::set<std::int32_t> ended_;
     std::uint64_t trouble_since_ns_ = 0;  // 0: none.
 };
+
+// StalledFetches needs the statistics.
+Result<KafkaOptions> consumer_options(const Context& context) {
+    auto options = context.kafka_options();
+    if (options)
+        options->properties.insert(options->properties.begin(), {"statistics.interval.ms", "1000"});
+    return options;
+}
 
 Result<std::unique_ptr<KafkaConsumer>> join_group(const Context& context,
                                                   const ConsumeArguments& arguments) {
@@ -151,7 +163,7 @@ Result<std::unique_ptr<KafkaConsumer>> join_group(const Context& context,
         return Error{
             Errc::kInvalidArgument,
             "--partition cannot be used with --group, because the group assigns the partitions"};
-    auto options = context.kafka_options();
+    auto options = consumer_options(context);
     if (!options) return std::move(options).error();
     return KafkaConsumer::join(
         std::move(*options), arguments.topic,
@@ -163,7 +175,7 @@ Result<std::unique_ptr<KafkaConsumer>> read_alone(const Context& context,
     const auto position =
         parse_start_position(arguments.from.empty() ? "beginning" : arguments.from);
     if (!position) return position.error();
-    auto options = context.kafka_options();
+    auto options = consumer_options(context);
     if (!options) return std::move(options).error();
     auto admin = KafkaAdmin::open(*options);
     if (!admin) return std::move(admin).error();
@@ -217,7 +229,10 @@ ISO 8601 time. A time without a zone is UTC.
 
 --format accepts %t topic, %p partition, %o offset, %T timestamp in milliseconds, %k key,
 %K key length, %s value, %S value length, %R value length as 4 big-endian bytes, %h headers,
-%% a percent sign, and the escapes \n \r \t \0 \\ \xHH.)";
+%% a percent sign, and the escapes \n \r \t \0 \\ \xHH.
+
+If the broker cannot read records from its storage for --timeout, the command exits with 1. It
+exits sooner if the broker at --admin reports a missing or corrupt object.)";
 
 void add_options(CLI::App* verb, ConsumeArguments& arguments) {
     verb->add_option("topic", arguments.topic, "Topic to read")->required();

@@ -14,7 +14,9 @@
 #include "walrus/base/printable.h"
 #include "walrus/base/version.h"
 #include "walrus/client/cli/admin_http.h"
+#include "walrus/client/cli/checkpoints/polled_operation.h"
 #include "walrus/client/cli/cluster/cluster_version.h"
+#include "walrus/client/cli/cluster/object_store.h"
 #include "walrus/client/cli/print.h"
 #include "walrus/client/cli/round_trip.h"
 #include "walrus/client/cli/server_time.h"
@@ -388,6 +390,30 @@ private:
         const std::string progress = status.value("checkpoint_progress", "");
         if (failures.empty() && progress.starts_with("failed"))
             add("bucket", Verdict::kWarning, "the last checkpoint has " + progress);
+        const std::string partial =
+            partial_checkpoint_text(status.value("last_checkpoint", Json()));
+        if (!partial.empty())
+            add("bucket", Verdict::kWarning,
+                partial +
+                    "; bring offline partitions back, or run `walrus-cli checkpoints verify`");
+        if (status.value("damaged_extents", 0) > 0)
+            add("bucket", Verdict::kWarning,
+                fmt::format("{} ranges of offsets are missing or corrupt in the object store; run "
+                            "`walrus-cli checkpoints verify`",
+                            field_text(status, "damaged_extents")));
+        if (!test.is_object() || test.value("error", "").empty()) check_versioning();
+    }
+
+    // Warns if the bucket keeps deleted objects.  The broker need not have the permission to ask.
+    void check_versioning() {
+        const auto started = context_.get("/v1/object-store/versioning");
+        if (!started || started->status != 200) return;
+        const auto versioning = await_operation(context_, started, "checking the bucket");
+        if (!versioning)
+            add("bucket", Verdict::kOk,
+                "versioning was not checked: " + versioning.error().message);
+        else if (!versioning->value("warning", "").empty())
+            add("bucket", Verdict::kWarning, field_text(*versioning, "warning"));
     }
 
     void check_disk(const Json& disk) {

@@ -169,14 +169,6 @@ ExitCode config(const Context& context, const TopicsArguments& arguments) {
     return context.finish();
 }
 
-Result<std::pair<std::string, std::string>> parse_setting(const std::string& text) {
-    const std::size_t equals = text.find('=');
-    if (equals == std::string::npos || equals == 0)
-        return Error{Errc::kInvalidArgument, "--config " + text + ": expected name=value"};
-    const std::string name = text.substr(0, equals);
-    return std::pair(name, without_unit(name, text.substr(equals + 1)));
-}
-
 // --- alter, add-partitions ---
 
 ExitCode alter(const Context& context, const TopicsArguments& arguments) {
@@ -303,9 +295,17 @@ void add_changes(CLI::App* topics, Context& context,
 
 }  // namespace
 
+Result<std::pair<std::string, std::string>> parse_setting(const std::string& text) {
+    const std::size_t equals = text.find('=');
+    if (equals == std::string::npos || equals == 0)
+        return Error{Errc::kInvalidArgument, "--config " + text + ": expected name=value"};
+    const std::string name = text.substr(0, equals);
+    return std::pair(name, without_unit(name, text.substr(equals + 1)));
+}
+
 void add_topics(CLI::App& app, Context& context) {
     CLI::App* topics =
-        app.add_subcommand("topics", "Create, list, describe, alter and delete topics");
+        app.add_subcommand("topics", "Create, list, describe, alter, delete and restore topics");
     topics->require_subcommand(1);
     topics->footer(
         "\nExamples:\n  walrus-cli topics list\n  walrus-cli topics create orders -p 4\n"
@@ -331,6 +331,8 @@ void add_topics(CLI::App& app, Context& context) {
     verb->add_option("topic", arguments->topics, "Topic names")->required();
     verb->add_flag("--if-exists", arguments->if_exists, "Do not fail if the topic does not exist");
     on_chosen(verb, context, arguments, remove);
+
+    add_topic_restore(*topics, context);
 
     verb = add(topics, "config", "Show the configs of topics and the source of each value",
                "  walrus-cli topics config orders\n  walrus-cli -o json topics config orders");

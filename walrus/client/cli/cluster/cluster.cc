@@ -228,7 +228,8 @@ void add_cluster(CLI::App& app, Context& context) {
         ->alias("topics");
     add("segments", "List the segments of all partitions",
         "BASE is the segment's first offset. LOST counts the offsets that `unclean-seal` "
-        "discarded.",
+        "discarded\nfrom the brokers. Those that had been uploaded stay readable in the object "
+        "store.",
         segments);
     add("load", "Show the rack and the load of each broker",
         "OPEN REPLICAS counts the partitions whose new records the broker stores. The controller\n"

@@ -8,7 +8,7 @@
 
 #include "walrus/base/clock.h"
 #include "walrus/base/printable.h"
-#include "walrus/client/cli/print.h"
+#include "walrus/client/cli/checkpoints/polled_operation.h"
 
 namespace walrus::client {
 namespace {
@@ -22,10 +22,6 @@ Result<Json> object_store_response(const Result<HttpAnswer>& response) {
     return json;
 }
 
-std::string mebibytes_text(const Json& status, const char* field) {
-    return fmt::format("{:.1f} MiB", status.value(field, 0.0) / (1 << 20));
-}
-
 std::string last_checkpoint_text(const Json& status) {
     const Json last = status.value("last_checkpoint", Json());
     if (!last.is_object())
@@ -35,13 +31,40 @@ std::string last_checkpoint_text(const Json& status) {
                        (std::max(system_clock().wall_ms(), time_ms) - time_ms) / 1000);
 }
 
+void print_maintenance(const Json& status) {
+    const auto last_pass = [&](const char* field) {
+        const auto time_ms = status.value(field, std::uint64_t{0});
+        return time_ms == 0 ? "none yet" : age_text(time_ms) + " ago";
+    };
+    if (status.value("pinning", false))
+        print_line("pinned records:    deleted records are kept until the running checkpoint ends");
+    if (status.value("damaged_extents", 0) > 0)
+        print_line(
+            "damage:            {} ranges of offsets are missing or corrupt; run `walrus-cli "
+            "checkpoints verify`",
+            field_text(status, "damaged_extents"));
+    if (status.contains("last_scrub_ms") && !status.value("read_only", false)) {
+        print_line("last scrub:        {}", last_pass("last_scrub_ms"));
+        print_line("last erasure pass: {}", last_pass("last_erasure_ms"));
+    }
+    for (const Json& topic : status.value("restoring_topics", Json::array()))
+        print_line("restoring topic:   {}", topic.get<std::string>());
+    if (status.value("returning_partitions", 0) > 0)
+        print_line("copying to disks:  {} of {} partitions that this broker leads",
+                   mebibytes_text(status, "returning_bytes"),
+                   field_text(status, "returning_partitions"));
+}
+
 ExitCode show_object_store(const Context& context) {
     const Result<Json> status = object_store_response(context.get(kObjectStorePath));
     if (!status) return context.fail(status.error());
     const Json failures = status->value("failures", Json::object());
     const std::string progress = status->value("checkpoint_progress", "");
-    const ExitCode code =
-        failures.empty() && !progress.starts_with("failed") ? ExitCode::kOk : ExitCode::kFailure;
+    const std::string partial = partial_checkpoint_text(status->value("last_checkpoint", Json()));
+    const bool is_whole = partial.empty() && status->value("damaged_extents", 0) == 0;
+    const ExitCode code = is_whole && failures.empty() && !progress.starts_with("failed")
+                              ? ExitCode::kOk
+                              : ExitCode::kFailure;
     if (context.json()) {
         print_json(context, *status);
         return context.finish(code);
@@ -57,7 +80,9 @@ ExitCode show_object_store(const Context& context) {
                field_text(*status, "objects"), mebibytes_text(*status, "size_bytes"),
                field_text(*status, "released_objects"));
     print_line("last checkpoint:   {}", last_checkpoint_text(*status));
+    if (!partial.empty()) print_line("                   {}", partial);
     if (!progress.empty()) print_line("next checkpoint:   {}", progress);
+    print_maintenance(*status);
     print_line("this broker's lag: {} of sealed segments, {} partitions in the upload queue",
                mebibytes_text(*status, "upload_lag_bytes"),
                field_text(*status, "waiting_partitions"));
@@ -137,14 +162,25 @@ ExitCode take_checkpoint(const Context& context) {
     if (context.progress) fmt::print(stderr, "\r\x1b[K");
     if (interrupted()) return ExitCode::kInterrupted;
     if (!checkpoint) return context.fail(checkpoint.error());
+    const std::string partial = partial_checkpoint_text(*checkpoint);
     if (context.json())
         print_json(context, *checkpoint);
+    else if (!partial.empty())
+        print_escaped_line(partial);
     else
         print_line("checkpoint {} is complete", field_text(*checkpoint, "name"));
-    return context.finish();
+    return context.finish(partial.empty() ? ExitCode::kOk : ExitCode::kFailure);
 }
 
 }  // namespace
+
+std::string partial_checkpoint_text(const Json& checkpoint) {
+    if (!checkpoint.is_object() || checkpoint.value("incomplete_partitions", 0) == 0) return "";
+    return fmt::format("checkpoint {} is partial, because {} partitions are incomplete: {}",
+                       field_text(checkpoint, "name"),
+                       field_text(checkpoint, "incomplete_partitions"),
+                       field_text(checkpoint, "incomplete_description"));
+}
 
 void add_cluster_object_store(CLI::App& cluster, Context& context) {
     CLI::App* show = cluster.add_subcommand(
@@ -161,8 +197,9 @@ void add_cluster_object_store(CLI::App& cluster, Context& context) {
         "  walrus-cli cluster object-store\n"
         "  walrus-cli -o json cluster object-store\n"
         "  walrus-cli --yes cluster object-store --reinitialize\n\n"
-        "Exit codes: 0 nothing has failed, 1 something has failed, 2 the request is impossible,\n"
-        "3 there is no object store, 4 the broker is unreachable.");
+        "Exit codes: 0 nothing has failed, 1 something has failed or the last checkpoint is "
+        "partial,\n"
+        "2 the request is impossible, 3 there is no object store, 4 the broker is unreachable.");
     show->callback([&context, flags] {
         context.work = [&context] { return show_object_store(context); };
         for (std::size_t i = 0; i < flags.size(); ++i)
@@ -180,8 +217,8 @@ void add_cluster_object_store(CLI::App& cluster, Context& context) {
         "The checkpoint has everything that was acknowledged before this command. The command\n"
         "waits while records are uploaded. It gives up after --timeout without progress, but not\n"
         "before 30 seconds unless the checkpoint has failed.\n\n"
-        "Exit codes: 0 the checkpoint is complete, 1 no progress, 2 the cluster takes no\n"
-        "checkpoints, 3 there is no object store, 4 the broker is unreachable.");
+        "Exit codes: 0 the checkpoint is complete, 1 it is partial or makes no progress, 2 the\n"
+        "cluster takes no checkpoints, 3 there is no object store, 4 the broker is unreachable.");
     take->callback([&context] { context.work = [&context] { return take_checkpoint(context); }; });
 }
 
