@@ -211,7 +211,7 @@ run_tests() {
 # The steps slow, java and object-store run these tests, and the step gate runs all others.
 slow_tests='^((compare|harness|bench|remedies)\.|Search/|Servers/|e2e\.(released|full_disks)_test$)'
 java_tests='^(compare\.java_client$|Servers/.*/kafka)'
-minio_tests='^(e2e\.(tiering|restore)_test|compare\.object_store_steps)$'
+minio_tests='^(e2e\.(checkpoints|tiering|restore)_test|compare\.object_store_steps)$'
 # The step sanitized leaves these end-to-end tests to dev-scripts.
 slow_when_sanitized="^e2e\.(cli_.*|migrate_test|released_test)$|$minio_tests"
 

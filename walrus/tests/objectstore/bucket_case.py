@@ -76,6 +76,9 @@ class BucketCase(ServerCase):
         self.assertEqual(done.returncode, code, done.stdout)
         return done.stdout
 
+    def checkpoint(self, number: int) -> str:
+        return str(json.loads(self.cli(number, "-o", "json", "cluster", "checkpoint"))["name"])
+
     def status(self, number: int) -> Any:
         return json.loads(self.nodes[number].get("/v1/object-store"))
 

@@ -2,7 +2,6 @@
 """Restores of a cluster from its checkpoints in a real MinIO."""
 
 import itertools
-import json
 import struct
 import unittest
 from concurrent.futures import ThreadPoolExecutor
@@ -20,7 +19,6 @@ from lib.walrusd_process import ANY_PORTS, run_walrusd
 
 ACCOUNTS = ("checking", "savings", "brokerage")
 OFFSET_FOR_LEADER_EPOCH = 23
-KAFKA_STORAGE_ERROR = 56
 FENCED_LEADER_EPOCH = 74
 ENOUGH_TO_OFFLOAD = 1000  # So many offsets of an account fill more than four segments.
 RESTORE = "--restore-from-object-store"
@@ -47,9 +45,6 @@ def transfer_until(bootstrap: str, stop: Event, name: str) -> None:
 
 
 class Restore(BucketCase):
-    def checkpoint(self, number: int) -> str:
-        return str(json.loads(self.cli(number, "-o", "json", "cluster", "checkpoint"))["name"])
-
     def test_transactions_stay_whole_when_all_brokers_are_destroyed(self) -> None:
         for number in (1, 2, 3):
             self.broker(number)
@@ -203,10 +198,24 @@ class Restore(BucketCase):
         self.create(1, "t", {"segment.bytes": str(1 << 20), "retention.ms": "-1",
                              "walrus.replication.factor": "1", "walrus.leader.rotation": "off"})
         self.fill(1, "t", range(250))
-        self.checkpoint(1)
+        producer = Producer({"bootstrap.servers": self.nodes[1].kafka, "transactional.id": "open",
+                             "log_level": 0})
+        producer.list_topics("t", PATIENCE_S)
+        producer.init_transactions(PATIENCE_S)
+        producer.begin_transaction()
+        producer.produce("t", "uncommitted")
+        self.assertEqual(producer.flush(PATIENCE_S), 0)
+        self.fill(1, "t", range(251, 252))
+        earlier = self.checkpoint(1)
         survivor = self.kill_leader("t")
-        until("the unclean seal", lambda: self.try_cli(
-            survivor, "--yes", "cluster", "unclean-seal", "t", "--reason=lost").returncode == 0)
+        seal = ("--yes", "cluster", "unclean-seal", "t", "--reason=lost")
+        report = until("the unclean seal",
+                       lambda: (done := self.try_cli(survivor, *seal)).returncode == 0 and done)
+        self.assertRegex(report.stdout, "to 249 are kept in the object store|as they were uploaded")
+        self.assertRegex(report.stdout, "topics restore t --as NEW|already complete")
+        self.cli(survivor, "topics", "restore", "t", "--as=rest", f"--checkpoint={earlier}")
+        self.assertEqual([offset for offset, _, _ in read(self.nodes[survivor].kafka, "rest")],
+                         [*range(250), 251])
         self.assert_holds(survivor, "t", range(250))
         self.checkpoint(survivor)
 
@@ -228,18 +237,13 @@ class Restore(BucketCase):
         self.checkpoint(survivor)
         self.cli(survivor, "--yes", "cluster", "object-store", "--release-earlier")
         self.checkpoint(survivor)
-        self.nodes[survivor].end()
-        key = min(self.bucket.keys("objects/"))
-        content = self.bucket.read(key)
-        self.bucket.delete(key)
-        self.nodes[survivor].start()
-        self.nodes[survivor].wait_for_log(key, "the only copy")
-        self.bucket.write(key, content)
         self.assert_holds(survivor, "t", range(250))
+        until("the records to return to the disk",
+              lambda: "/compacted/t@" in self.nodes[survivor].get("/v1/segments") and
+              self.status(survivor)["returning_partitions"] == 0)
         self.nodes[survivor].end()
         self.nodes[survivor] = self.start(f"--node-id={survivor}", "--raft-port=0", *SMALL)
-        with self.leader_of(survivor, "t") as client:
-            until("a storage error", lambda: client.fetch("t", 0)[0] == KAFKA_STORAGE_ERROR)
+        self.assert_holds(survivor, "t", range(250))
         self.broker(7, RESTORE, "--object-store-read-only", first=7)
         self.assert_holds(7, "t", range(250))
 

@@ -106,8 +106,9 @@ class Bucket(RemedyCase):
         (self.directory / "empty").mkdir()
         cluster.roll(object_store=f"file://{self.directory}/empty")
         cluster.first.run(printed_command(self.expect_finding("lacks the object generations/")))
-        self.cli("cluster checkpoint")
+        self.assertIn("is partial", cluster.first.try_run("walrus-cli cluster checkpoint").stdout)
         self.give_up_remote_records(topic)
+        self.cli("cluster checkpoint")
         self.expect_working_bucket()
 
     def test_a_second_cluster_gets_its_own_prefix(self):
@@ -150,13 +151,16 @@ class Bucket(RemedyCase):
         topic = self.offload(self.tiered_topic("-r 1"))
         broker = cluster.leader(topic)
         broker.kill()
-        self.expect_stale_checkpoint(f"partition {topic} has no leader")
-        self.expect_finding("the last checkpoint has")
+        advice = self.expect_alert("WalrusCheckpointPartial")
+        self.assertIn(f"partition {topic} is incomplete",
+                      self.follow(advice, "walrus-cli checkpoints describe"))
+        self.expect_finding(f"is partial.*{topic}")
         broker.start(object_store=None)
         self.expect_finding("^bucket: .*object.store", broker)
+        self.expect_finding("the last checkpoint has", next(b for b in cluster if b is not broker))
         broker.restart(object_store=f"file://{self.bucket}")
         self.expect_recovery(topic)
-        self.expect_no_alert("WalrusCheckpointStale")
+        self.expect_no_alert("WalrusCheckpointPartial")
         self.expect_working_bucket()
 
     def test_a_lower_copy_lag_ends_the_upload_backlog(self):

@@ -56,9 +56,9 @@ def produce(topic: str | bytes, records: bytes, acks: int = -1) -> bytes:
             struct.pack(">iii", 1, 0, len(records)) + records)
 
 
-def fetch(topic: str, offset: int, max_bytes: int = 1 << 20) -> bytes:
+def fetch(topic: str, offset: int, max_bytes: int = 1 << 20, partition: int = 0) -> bytes:
     return (struct.pack(">iiiibi", -1, 100, 1, 50 << 20, 0, 1) + text(topic) +
-            struct.pack(">iiqi", 1, 0, offset, max_bytes))
+            struct.pack(">iiqi", 1, partition, offset, max_bytes))
 
 
 def metadata(topic: str | bytes, may_create: bool = True) -> bytes:
@@ -133,9 +133,9 @@ class Wire:
         at = 4 + 2 + len(topic) + 4 + 4
         return struct.unpack_from(">hq", answer, at)
 
-    def fetch(self, topic: str, offset: int) -> tuple[int, bytes]:
+    def fetch(self, topic: str, offset: int, partition: int = 0) -> tuple[int, bytes]:
         """The error code and the records of Fetch version 4."""
-        answer = self.ask(FETCH, 4, fetch(topic, offset))
+        answer = self.ask(FETCH, 4, fetch(topic, offset, partition=partition))
         at = 4 + 4 + 2 + len(topic) + 4 + 4
         error, _, _, aborted, size = struct.unpack_from(">hqqii", answer, at)
         assert aborted <= 0, aborted
