@@ -13,6 +13,7 @@
 #include "walrus/broker/topics/topic_admin.h"
 #include "walrus/broker/topics/topic_config_table.h"
 #include "walrus/cluster/metadata/share_state.h"
+#include "walrus/cluster/metadata/topics/partition_config.h"
 
 namespace walrus::broker {
 namespace {
@@ -87,6 +88,10 @@ FoundTopic summarize_topic(StoredTopic stored, const TopicRestoreRequest& reques
     if (!incomplete.empty())
         summary.warnings.push_back("the checkpoint may lack records of " +
                                    describe_incomplete(incomplete.size(), incomplete));
+    if (cluster::stored_value(stored.partitions.front().config, kCopyDisableConfig) == "true")
+        summary.warnings.emplace_back(
+            "the topic had remote.log.copy.disable, so the checkpoint has only the records that "
+            "were uploaded before that was set");
     if (stored.predecessor != 0)
         summary.warnings.push_back(
             fmt::format("topic '{}' was deleted and created again before this checkpoint; the "
@@ -161,14 +166,10 @@ void create_restored(Core& core, TopicAdmin& admin, const TopicRestoreRequest& r
             const std::uint64_t keep_ms = first == nullptr ? 0 : first->config.retention.max_age_ms;
             if (keep_ms != 0 &&
                 static_cast<std::uint64_t>(oldest_ms) + keep_ms < core.loop.wall_ms())
-                summary.warnings.emplace_back(
+                summary.warnings.push_back(fmt::format(
                     "some records are older than retention.ms, and will be deleted again; to keep "
-                    "them, restore the topic with --config retention.ms=-1");
-            if (first != nullptr &&
-                core.configs.setting(first->config, kCopyDisableConfig) == "true")
-                summary.warnings.emplace_back(
-                    "the topic has remote.log.copy.disable, so the checkpoint has only the records "
-                    "that were uploaded before that was set");
+                    "them, restore the topic with --checkpoint {} --config retention.ms=-1",
+                    remote_name(summary.checkpoint)));
             await_visible(core, *id, summary, done);
         });
 }

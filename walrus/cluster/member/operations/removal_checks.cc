@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "walrus/cluster/member/operations/unclean_sealer.h"
+#include "walrus/cluster/metadata/damage_list.h"
 #include "walrus/cluster/metadata/output_status.h"
 #include "walrus/cluster/metadata/placement.h"
 #include "walrus/cluster/segments/repair/missing_replicas.h"
@@ -98,9 +99,13 @@ Status check_replica_can_move(const cluster::ClusterState& state, cluster::NodeI
     if (cluster::is_disposable(state, topic, segment) || is_only_in_bucket(state, topic, segment))
         return {};
     const std::string partition = cluster::public_partition_name(topic);
-    const char* const loss = state.data().remote_log(topic.id) == nullptr
-                                 ? "data loss"
-                                 : "loss of the records that are not in the object store";
+    const char* loss = state.data().remote_log(topic.id) == nullptr
+                           ? "data loss"
+                           : "loss of the records that are not in the object store";
+    if (!state.note(cluster::kDamageNote).text.empty())
+        loss =
+            "data loss, which includes the damaged objects that `walrus-cli checkpoints verify` "
+            "lists,";
     if (is_stuck)
         return removal_error(
             "segment {} of partition {} is waiting for offline replicas, so broker {} cannot give "

@@ -20,7 +20,12 @@ namespace {
 // Returns the offset up to which reads can fall back to the object store.
 Offset uploaded_end_of(const cluster::ClusterState& state, const cluster::Topic& partition) {
     const cluster::RemoteLog* const log = state.data().remote_log(partition.id);
-    return log == nullptr ? Offset() : log->stable_end();
+    if (log == nullptr) return {};
+    for (const auto& [base, extent] : log->extents)
+        if (extent.is_stable && !partition.is_remote(Offset{extent.end.value - 1}) &&
+            cluster::is_listed_as_damaged(state.data(), partition.id, extent))
+            return extent.base;
+    return log->stable_end();
 }
 
 // Describes discarded offsets.  Without `uploaded_end`, it is unknown which ones were uploaded.
@@ -227,7 +232,7 @@ Result<std::string> UncleanSealer::report(const cluster::Topic& partition) const
                         "open transaction; before they expire, run `walrus-cli topics restore {} "
                         "--as NEW --checkpoint ID` with a checkpoint from before this seal",
                         partition.name.substr(0, partition.name.find('/'))));
-    if (!parts.empty() && uploaded_end_ != Offset() &&
+    if (!parts.empty() && context_.state.data().remote_log(partition.id) != nullptr &&
         !context_.state.note(cluster::kDamageNote).text.empty())
         parts.emplace_back(
             "some objects are missing or corrupt, so run `walrus-cli checkpoints verify`");
