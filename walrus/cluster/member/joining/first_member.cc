@@ -30,10 +30,10 @@ Result<MemberFile> begin(const MemberOptions& options) {
     return file;
 }
 
-Status make_stores(const MemberOptions& options, std::uint64_t cluster,
-                   const MakeFirstContent& make) {
-    const raft_storage::Options raft = raft_store_options(options, cluster);
-    const replica_store::Options replicas = replica_store_options(options, cluster);
+// Creates both stores, and sets the cluster version of `file` to that of their content.
+Status make_stores(const MemberOptions& options, MemberFile& file, const MakeFirstContent& make) {
+    const raft_storage::Options raft = raft_store_options(options, file.cluster);
+    const replica_store::Options replicas = replica_store_options(options, file.cluster);
     // Nobody has been told anything of what an earlier try has left.
     WALRUS_RETURN_IF_ERROR(env::remove_files(*options.env, raft.directory));
     WALRUS_RETURN_IF_ERROR(env::remove_files(*options.env, replicas.directory));
@@ -43,6 +43,7 @@ Status make_stores(const MemberOptions& options, std::uint64_t cluster,
     if (!content) return content.error();
     if (const auto fault = cluster::fault_of(content->metadata))
         return Error{Errc::kInvalidArgument, "first content: " + *fault};
+    file.cluster_version = cluster::version_state(content->metadata).current;
     WALRUS_RETURN_IF_ERROR((*store)->adopt(content->records));
     WALRUS_RETURN_IF_ERROR((*store)->close());
     const std::string snapshot = cluster::encode(content->metadata);
@@ -57,7 +58,7 @@ Status make_first_member(const MemberOptions& given, const MakeFirstContent& mak
     const MemberOptions options = with_real_seams(given);
     Result<MemberFile> file = begin(options);
     if (!file) return std::move(file).error();
-    const Status made = make ? make_stores(options, file->cluster, make)
+    const Status made = make ? make_stores(options, *file, make)
                              : format_raft_store(options, file->cluster, {.voters = {options.id}});
     if (!made) return made;
     file->phase = MemberPhase::kMade;
