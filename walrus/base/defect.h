@@ -30,6 +30,7 @@ enum class Defect : std::uint8_t {
     kRepairIgnoresSpace,         // Background copies continue until the disk is full.
     kTimeSearchUnconfirmed,      // A search by time does not wait for acknowledged records.
     kFetchExceedsMaxBytes,       // Each loop may add a batch beyond the max_bytes of a fetch.
+    kRecoveryForgetsExtents,     // A recovery drops the uploaded records that no survivor has.
 };
 
 #ifdef WALRUS_DEFECTS

@@ -6,6 +6,7 @@
 #include <tuple>
 #include <utility>
 
+#include "walrus/base/defect.h"
 #include "walrus/broker/notes.h"
 #include "walrus/broker/topics/topic_names.h"
 #include "walrus/broker/transactions/transaction.h"
@@ -49,10 +50,13 @@ public:
                 compacted_from_[partition.compacted.companion] = &partition;
         for (auto& [id, partition] : data_.topics) {
             for (auto& [number, segment] : partition.segments) seal(partition, segment);
+            // As after any seal, a segment with records has a later producer state.
+            if (partition.last().length > 0) partition.producer_state.clear();
             raise_leader_epoch(partition);
             adapt_config(partition);
             report_.partitions += partition.is_companion() ? 0U : 1U;
         }
+        if (defect_on(Defect::kRecoveryForgetsExtents)) needed_in_bucket_.clear();
         // The lost brokers may have deleted objects that this metadata still lists, so a partition
         // is uploaded again unless the bucket has records that the survivors lack.
         for (const auto& [id, partition] : std::as_const(data_).topics)
@@ -215,6 +219,7 @@ private:
         next.chain = cluster::chain_start({partition.id, next.number});
         next.replicas.clear();
         partition.trimmed = std::min(partition.trimmed, next.base);
+        partition.deferred_trim = std::min(partition.deferred_trim, next.base);
         partition.segments.emplace(next.number, next);
     }
 
