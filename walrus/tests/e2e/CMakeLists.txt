@@ -75,6 +75,7 @@ set(programs
   ../oauth/oauth_test
   ../operations/concurrent_copies_test
   ../operations/stale_broker_test
+  ../objectstore/checkpoints_test
   ../objectstore/credentials_test
   ../objectstore/file_store_test
   ../objectstore/restore_test
@@ -89,6 +90,7 @@ set(programs
   ../upgrade/released_version5_test
   ../upgrade/released_version6_test
   ../upgrade/released_version7_test
+  ../upgrade/released_version8_test
   ../upgrade/rolling_upgrade_test
   ../upgrade/torn_topics_test
 )
