@@ -8,7 +8,8 @@ add_library(walrus_broker_simulator STATIC EXCLUDE_FROM_ALL
   broker_simulation.cc fault_injector.cc space_workload.cc checkers/health_checker.cc
   checkers/topic_model.cc operator/admin_client.cc operator/topic_operator.cc
   operator/topic_auditor.cc operator/cluster_operator.cc operator/disaster.cc
-  pipeline_workload.cc)
+  pipeline_workload.cc checkers/checkpoint_image.cc checkers/checkpoint_checker.cc
+  operator/bucket_operator.cc operator/purging_consumer.cc)
 walrus_target(walrus_broker_simulator COLD)
 target_link_libraries(walrus_broker_simulator PUBLIC walrus_sim_platform walrus::recovery)
 
@@ -27,7 +28,7 @@ set(mutated_sources
   partition/partition_reader.cc partition/partition_transactions.cc transactions/transaction.cc
   transactions/transaction_coordinator.cc transactions/transactional_ids.cc remote/cleaner.cc
   remote/cluster_cut.cc remote/object_commit.cc remote/object_filler.cc remote/partition_cuts.cc
-  share/share_partition.cc)
+  remote/checkpoint_writer.cc share/share_partition.cc)
 list(TRANSFORM mutated_sources PREPEND ${PROJECT_SOURCE_DIR}/walrus/broker/)
 set_source_files_properties(${mutated_sources} TARGET_DIRECTORY walrus_broker
                             PROPERTIES WALRUS_BATCH mutated)
@@ -36,7 +37,8 @@ set(cluster_metadata_defective cluster/metadata/apply/apply_topic_records.cc)
 set(cluster_member_defective cluster/member/joining/voter_changes.cc)
 set(cluster_store_defective cluster/store/disk_budget.cc cluster/store/urgent_writes.cc)
 set(node_kafka_defective node/kafka/offset_requests.cc node/kafka/fetching/fetch_round.cc)
-foreach(module cluster_metadata cluster_member cluster_store node_kafka)
+set(recovery_defective recovery/plan.cc)
+foreach(module cluster_metadata cluster_member cluster_store node_kafka recovery)
   list(TRANSFORM ${module}_defective PREPEND ${PROJECT_SOURCE_DIR}/walrus/)
   set_source_files_properties(${${module}_defective} TARGET_DIRECTORY walrus_${module}
                               PROPERTIES WALRUS_BATCH mutated)

@@ -3,7 +3,6 @@
 #include <memory>
 
 #include "walrus/base/log.h"
-#include "walrus/broker/remote/remote_context.h"
 #include "walrus/simulator/broker/checkers/bucket_checker.h"
 #include "walrus/simulator/broker/checkers/health_checker.h"
 #include "walrus/simulator/broker/compaction_workload.h"
@@ -12,10 +11,12 @@
 #include "walrus/simulator/broker/fetch_workload.h"
 #include "walrus/simulator/broker/gray_failure.h"
 #include "walrus/simulator/broker/group_workload.h"
+#include "walrus/simulator/broker/operator/bucket_operator.h"
 #include "walrus/simulator/broker/operator/client_administration.h"
 #include "walrus/simulator/broker/operator/cluster_operator.h"
 #include "walrus/simulator/broker/operator/disaster.h"
 #include "walrus/simulator/broker/operator/inspection.h"
+#include "walrus/simulator/broker/operator/purging_consumer.h"
 #include "walrus/simulator/broker/operator/topic_operator.h"
 #include "walrus/simulator/broker/pipeline_workload.h"
 #include "walrus/simulator/broker/queue_workload.h"
@@ -74,23 +75,6 @@ BrokerSettings settings_for(const SimulationOptions& options, SimContext& contex
     return settings;
 }
 
-void use_object_store(BrokerSettings& settings, BucketChecker& bucket, SimContext& context) {
-    node::Config& config = settings.config;
-    settings.machine.object_store = &bucket.store();
-    config.object_store_checkpoint_interval_ms = context.between(300, 2'000);
-    config.object_store_checkpoints_kept = static_cast<std::uint32_t>(context.between(1, 3));
-    settings.machine.tuning.remote = [small =
-                                          context.random().next()](broker::RemoteOptions& remote) {
-        remote.object_bytes = (small & 1) != 0 ? 2'048 : 65'536;
-        remote.check_interval_ms = 300;
-        remote.cleanup_interval_ms = 400;
-        remote.reservation_timeout_ms = (small & 6) == 6 ? 400 : 4'000;
-    };
-    if (settings.max_version < cluster::kClusterVersion6) return;
-    config.topic_defaults.push_back({"remote.storage.enable", "true"});
-    config.topic_defaults.push_back({"local.retention.ms", context.one_in(2) ? "0" : "1000"});
-}
-
 std::unique_ptr<Workload> start_workload(WorkloadKind kind, BrokerCluster& cluster) {
     using enum WorkloadKind;
     switch (kind) {
@@ -107,6 +91,8 @@ std::unique_ptr<Workload> start_workload(WorkloadKind kind, BrokerCluster& clust
         case kTopicOperator: return std::make_unique<TopicOperator>(cluster, "managed");
         case kClusterOperator: return std::make_unique<ClusterOperator>(cluster, kFaultPeriodMs);
         case kPipeline: return std::make_unique<PipelineWorkload>(cluster);
+        case kPurges: return std::make_unique<PurgingConsumer>(cluster);
+        case kBucketOperator: return std::make_unique<BucketOperator>(cluster);
     }
     return nullptr;
 }
@@ -218,7 +204,19 @@ SimulationOptions options_for_seed(std::uint64_t seed) {
         options.ends_in_disaster = random.chance(1, 3);
     }
     if (random.chance(1, 8)) workloads.insert(kPipeline);
+    if (options.has_object_store) add_object_store(options);
     return options;
+}
+
+void add_object_store(SimulationOptions& options) {
+    using enum WorkloadKind;
+    SeededRandom random(options.seed ^ 0x6275636b6574);
+    options.has_object_store = true;
+    options.gray_failure.reset();
+    options.workloads.erase(kExpiry);
+    options.workloads.erase(kSpace);
+    if (random.chance(1, 2)) options.workloads.insert(kPurges);
+    if (random.chance(3, 4)) options.workloads.insert(kBucketOperator);
 }
 
 std::string describe(const SimulationOptions& options) {
@@ -241,7 +239,7 @@ SimulationResult simulate(const SimulationOptions& options) {
             [&context](LogLevel, std::string_view line) { context.trace("log: {}", line); });
     BrokerSettings settings = settings_for(options, context);
     std::optional<BucketChecker> bucket;
-    if (options.has_object_store) use_object_store(settings, bucket.emplace(context), context);
+    if (options.has_object_store) bucket.emplace(context).configure(settings);
     SimulationResult result;
     BrokerCluster cluster(context, options.brokers, settings, bucket ? &*bucket : nullptr);
     const bool is_formed = cluster.form();

@@ -28,15 +28,17 @@ enum class WorkloadKind : std::uint8_t {
     kInspection,
     kTopicOperator,
     kClusterOperator,
-    kPipeline
+    kPipeline,
+    kPurges,  // This workload and the next one require an object store.
+    kBucketOperator
 };
 // In the order of WorkloadKind, which is also the order in which they start.
-inline constexpr std::array<std::string_view, 13> kWorkloadNames = {
+inline constexpr std::array<std::string_view, 15> kWorkloadNames = {
     "space",      "transactions",   "groups",
     "compaction", "expiry",         "queue",
     "fetches",    "text",           "client administration",
     "inspection", "topic operator", "cluster operator",
-    "pipeline"};
+    "pipeline",   "purges",         "bucket operator"};
 
 enum class GrayFailure : std::uint8_t {
     kHungDisk,
@@ -79,6 +81,8 @@ struct SimulationResult {
 
 // Derives the workloads, the size of the cluster, its first version and the fault rate from `seed`.
 SimulationOptions options_for_seed(std::uint64_t seed);
+// Gives the run an object store, and draws the workloads that use it.  Removes those that cannot.
+void add_object_store(SimulationOptions& options);
 
 std::string describe(const SimulationOptions& options);
 

@@ -23,7 +23,8 @@ CheckedPartition::CheckedPartition(BrokerCluster& cluster, broker::TopicPartitio
     });
     rescan();
     cluster.checked_partitions().push_back(this);
-    if (cluster.bucket() != nullptr) cluster.bucket()->watch(partition_, checker_);
+    if (cluster.bucket() != nullptr)
+        cluster.bucket()->checkpoints().watch(cluster, partition_, checker_);
 }
 
 bool CheckedPartition::stop_writing() {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "walrus/records/record_reader.h"
+#include "walrus/simulator/broker/checkers/bucket_checker.h"
 
 namespace walrus::broker_sim {
 namespace {
@@ -25,6 +26,8 @@ FetchWorkload::FetchWorkload(BrokerCluster& cluster)
     for (std::int32_t index = 0; index < kWidePartitions; ++index) {
         Partition& partition =
             partitions_.emplace_back(cluster, broker::TopicPartition{kWideTopic, index});
+        if (cluster.bucket() != nullptr)
+            cluster.bucket()->checkpoints().watch(cluster, {kWideTopic, index}, partition.checker);
         init_producer_id(context_, partition.leader, [this, &partition](std::int64_t id) {
             partition.writer.set_producer(id, 0);
             write(partition);

@@ -28,6 +28,11 @@ bool is_abort_marker(const records::RecordBatchView& batch) {
 
 }  // namespace
 
+const FetchedRecord* FetchedRange::find(std::uint64_t offset) const {
+    const auto found = std::ranges::lower_bound(records, offset, {}, &FetchedRecord::offset);
+    return found != records.end() && found->offset == offset ? &*found : nullptr;
+}
+
 Status decode_records(const records::RecordBatchView& batch, FetchedRange& range) {
     auto reader = records::RecordReader::open(batch);
     if (!reader) return reader.error();

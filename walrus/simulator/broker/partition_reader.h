@@ -19,6 +19,9 @@ struct FetchedRange {
     std::uint64_t from = 0;
     std::uint64_t end = 0;
     std::vector<FetchedRecord> records = {};
+
+    // Returns the record at this offset, or null.
+    const FetchedRecord* find(std::uint64_t offset) const;
 };
 
 // Adds the batch's records from `range.from` on to `range`.

@@ -33,9 +33,10 @@ struct KnownBug {
     const char* invariant;
     std::uint32_t first_cluster_version = 0;
     bool has_object_store = false;
+    std::uint64_t first_seed = 1;  // A seed that has shown a rare bug saves time.
 };
 
-constexpr std::array<KnownBug, 22> kKnownBugs = {{
+constexpr std::array<KnownBug, 24> kKnownBugs = {{
     {Mutant::kOldEpochAccepted, "OldEpochAccepted", kTransactions, "zombie-not-fenced"},
     {Mutant::kAbortCommitsOffsets, "AbortCommitsOffsets", kTransactions, "atomicity"},
     {Mutant::kAbortWritesCommitMarker, "AbortWritesCommitMarker", kTransactions, "dirty-read"},
@@ -60,9 +61,14 @@ constexpr std::array<KnownBug, 22> kKnownBugs = {{
     {Mutant::kFailedUploadCommitted, "FailedUploadCommitted", kTransactions, "checkpoint-broken", 0,
      true},
     {Mutant::kExtentLacksAborts, "ExtentLacksAborts", kTransactions, "dirty-read", 0, true},
+    {Mutant::kCheckpointPinsNothing, "CheckpointPinsNothing", kPurges, "checkpoint-unpinned", 0,
+     true},
+    {Mutant::kCheckpointKeepsHalfTopic, "CheckpointKeepsHalfTopic", kTopicOperator,
+     "checkpoint-topic-torn", 0, true},
     {Mutant::kShareStateForgetsRuns, "ShareStateForgetsRuns", kQueue, "queue-redelivered"},
     {Mutant::kShareAckBeforeWrite, "ShareAckBeforeWrite", kQueue, "queue-redelivered"},
-    {Mutant::kShareLeaderUnconfirmed, "ShareLeaderUnconfirmed", kQueue, "queue-redelivered"},
+    {Mutant::kShareLeaderUnconfirmed, "ShareLeaderUnconfirmed", kQueue, "queue-redelivered", 0,
+     false, 229},
     {Mutant::kOvertakesForwarded, "OvertakesForwarded", kPipeline, "record-order"},
 }};
 
@@ -73,7 +79,7 @@ protected:
 
 TEST_P(BrokerMutant, ViolatesItsInvariantInARunThatPassesWithoutIt) {
     const KnownBug& bug = GetParam();
-    for (std::uint64_t seed = 1; seed <= kMaxMutantSeeds; ++seed) {
+    for (std::uint64_t seed = bug.first_seed; seed < bug.first_seed + kMaxMutantSeeds; ++seed) {
         const SimulationOptions options{.seed = seed,
                                         .workloads = {bug.workload},
                                         .has_object_store = bug.has_object_store,
@@ -102,17 +108,18 @@ struct PastFault {
     std::uint64_t first_seed = 1;
 };
 
-constexpr std::array<PastFault, 8> kPastFaults = {{
-    {Defect::kCreationDropsPartitions, "CreationDropsPartitions", "-lost", kTopicOperator, 45},
+constexpr std::array<PastFault, 9> kPastFaults = {{
+    {Defect::kCreationDropsPartitions, "CreationDropsPartitions", "-lost", kTopicOperator, 128},
     {Defect::kRefusedCreationOverwrites, "RefusedCreationOverwrites", "topic-torn", kTopicOperator,
      8},
-    {Defect::kAlterLeftUnfinished, "AlterLeftUnfinished", "topic-torn", kTopicOperator, 395},
-    {Defect::kVoterLeavesUnchecked, "VoterLeavesUnchecked", "no controller", kClusterOperator,
-     1551},
+    {Defect::kAlterLeftUnfinished, "AlterLeftUnfinished", "topic-torn", kTopicOperator, 497},
+    {Defect::kVoterLeavesUnchecked, "VoterLeavesUnchecked", "quorum-lost", kClusterOperator, 104},
     {Defect::kRemovalNeedsSpace, "RemovalNeedsSpace", "the space", kSpace, 26},
     {Defect::kRepairIgnoresSpace, "RepairIgnoresSpace", "disk-filled", kSpace, 409},
     {Defect::kTimeSearchUnconfirmed, "TimeSearchUnconfirmed", "lookup-missed", kFetches, 36},
     {Defect::kFetchExceedsMaxBytes, "FetchExceedsMaxBytes", "fetch-too-large", kFetches, 2},
+    {Defect::kRecoveryForgetsExtents, "RecoveryForgetsExtents", "record-lost", kBucketOperator,
+     152},
 }};
 
 class BrokerDefect : public ::testing::TestWithParam<PastFault> {

@@ -82,12 +82,11 @@ protected:
             return true;
         if (loops != 0) options.loops = static_cast<std::uint32_t>(loops);
         if (test_switch("WALRUS_SIM_OBJECT_STORE")) {
-            options.gray_failure.reset();
-            options.has_object_store = true;
-            options.workloads.insert(seed % 4 == 3 ? WorkloadKind::kCompaction
-                                                   : WorkloadKind::kTransactions);
-            options.workloads.erase(WorkloadKind::kExpiry);
-            options.workloads.erase(WorkloadKind::kSpace);
+            using enum WorkloadKind;
+            constexpr std::array kWriters = {kTransactions, kCompaction, kTransactions, kPurges};
+            std::erase_if(options.workloads, [](auto kind) { return kind != kClusterOperator; });
+            options.workloads.insert({kTopicOperator, kWriters.at(seed % kWriters.size())});
+            add_object_store(options);
         } else if (test_switch("WALRUS_SIM_QUEUE")) {
             options.gray_failure.reset();
             options.has_object_store = false;
@@ -173,7 +172,8 @@ struct AdminRoute {
 
 const std::map<std::string, AdminRoute> kAdminRoutes = {
     {"/v1/nodes/*/*", {{"drain", "undrain", "remove", "scrub"}}},
-    {"/v1/topics/*/*", {{"transfer"}, "unclean-seal and advance-cursor give up records"}},
+    {"/v1/topics/*/*",
+     {{"transfer", "deleted topics restored"}, "unclean-seal and advance-cursor give up records"}},
     {"/v1/controller/transfer", {{"transfer"}}},
     {"/v1/cluster/version/hold", {{"version-hold"}}},
     {"/v1/cluster/version/release", {{"version-release"}}},
@@ -183,6 +183,7 @@ const std::map<std::string, AdminRoute> kAdminRoutes = {
     {"/v1/object-store/release-earlier", {{"object-store-release-earlier"}}},
     {"/v1/object-store/reinitialize", {{}, "no fault empties the bucket"}},
     {"/v1/object-store/take-back", {{}, "only one cluster runs at a time"}},
+    {"/v1/checkpoints/*/verify", {{"checkpoint-verify"}}},
     {"/v1/access", {{}, "it edits the same metadata entry in the same way as CreateAcls"}},
 };
 
@@ -233,6 +234,13 @@ std::set<std::string_view> required_events() {
                                          "clusters recovered",
                                          "clusters restored",
                                          "checkpoints restored",
+                                         "partial checkpoints restored",
+                                         "group offsets compared with a log start",
+                                         "topics restored under a new name",
+                                         "restored topics found in checkpoints",
+                                         "tiering turned off",
+                                         "tiering turned on",
+                                         "buckets found free of deleted records",
                                          "partitions with remote history",
                                          "rollbacks accepted",
                                          "rollbacks rejected",

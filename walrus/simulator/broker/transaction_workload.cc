@@ -24,7 +24,7 @@ TransactionWorkload::TransactionWorkload(BrokerCluster& cluster)
     for (const char* name : {"billing", "shipping"})
         supervise(checkers_.emplace_back(cluster, name, topic.name), nullptr);
     if (cluster.bucket() == nullptr) return;
-    for (TransactionChecker& checker : checkers_) cluster.bucket()->watch(checker);
+    for (TransactionChecker& checker : checkers_) cluster.bucket()->checkpoints().watch(checker);
 }
 
 // The producers crash instead of ending their transactions, so the coordinator must end them.

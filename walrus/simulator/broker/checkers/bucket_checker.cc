@@ -1,39 +1,13 @@
 #include "walrus/simulator/broker/checkers/bucket_checker.h"
 
+#include <algorithm>
 #include <utility>
 
-#include "walrus/broker/remote/object_format.h"
+#include "walrus/broker/remote/remote_context.h"
 #include "walrus/broker/remote/restore.h"
-#include "walrus/broker/topics/topic_names.h"
 #include "walrus/simulator/broker/operator/admin_client.h"
 
 namespace walrus::broker_sim {
-namespace {
-
-// Verifies one extent.  If `decodes` is true, it adds the committed records to `range`.
-Status read_extent(objectstore::ObjectStore& store, cluster::TopicId topic,
-                   const cluster::RemoteLog& log, const cluster::Extent& extent, bool decodes,
-                   FetchedRange& range) {
-    const auto bytes = store.get(broker::object_key(extent.object),
-                                 objectstore::ByteRange{extent.position, extent.size_bytes()});
-    if (!bytes) return bytes.error();
-    WALRUS_RETURN_IF_ERROR(broker::verify_extent(*bytes, topic, extent));
-    if (!decodes) return {};
-    const std::string_view all = *bytes;
-    broker::FetchedBatches fetched;
-    fetched.pieces = {as_bytes(all.substr(0, extent.batch_bytes))};
-    fetched.aborted =
-        broker::decode_extent_index(all.substr(extent.batch_bytes), topic, extent)->aborted;
-    fetched.aborted.insert(fetched.aborted.end(), log.aborted.begin(), log.aborted.end());
-    const Result<FetchedRange> read = committed_records(std::move(fetched), range.end);
-    if (!read) return read.error();
-    for (const FetchedRecord& record : read->records)
-        if (record.offset < extent.end.value) range.records.push_back(record);
-    range.end = extent.end.value;
-    return {};
-}
-
-}  // namespace
 
 BucketChecker::BucketChecker(SimContext& context) : context_(context) {
     faulty_.fault_of = [this](const std::string&) { return draw_fault(); };
@@ -53,8 +27,32 @@ testing::MemoryObjectStore::Fault BucketChecker::draw_fault() {
     return static_cast<Fault>(context_.between(1, 3));
 }
 
-void BucketChecker::watch(const broker::TopicPartition& partition, RecordChecker& checker) {
-    partitions_[broker::cluster_topic_name(partition.topic, partition.partition)] = &checker;
+void BucketChecker::configure(BrokerSettings& settings) {
+    node::Config& config = settings.config;
+    settings.machine.object_store = &faulty_;
+    config.object_store_checkpoint_interval_ms = context_.between(300, 2'000);
+    config.object_store_checkpoints_kept = static_cast<std::uint32_t>(context_.between(1, 3));
+    settings.machine.tuning.remote =
+        [this, seed = context_.random().next()](broker::RemoteOptions& remote) {
+            SeededRandom random(seed);  // Every broker draws the same values.
+            remote.object_bytes = random.chance(1, 2) ? 2'048 : 65'536;
+            remote.check_interval_ms = 300;
+            remote.cleanup_interval_ms = 400;
+            remote.reservation_timeout_ms = random.chance(1, 4) ? 400 : 4'000;
+            remote.stall_timeout_ms = random.chance(1, 3) ? 1'500 : 30'000;
+            remote.offline_timeout_ms = random.chance(1, 2) ? 300 : 3'000;
+            remote.hourly_checkpoints_kept = random.chance(1, 3) ? 1 : 0;
+            remote.daily_checkpoints_kept = random.chance(1, 8) ? 1 : 0;
+            remote.hour_ms = remote.daily_checkpoints_kept > 0 ? 100 : 2'000;
+            if (erases_soon_) remote.erasure_deadline_ms = 1'000 + random.below(2'000);
+            if (offloads_quiet_) remote.min_quiet_ms = 400 + random.below(1'500);
+            if (random.chance(1, 2)) remote.scrub_interval_ms = 2'000;
+            if (random.chance(1, 4)) remote.scrub_bytes_per_second = 20'000;
+            if (random.chance(1, 4)) remote.return_bytes_per_second = 20'000;
+        };
+    if (settings.max_version < cluster::kClusterVersion6) return;
+    config.topic_defaults.push_back({"remote.storage.enable", "true"});
+    config.topic_defaults.push_back({"local.retention.ms", context_.one_in(2) ? "0" : "1000"});
 }
 
 void BucketChecker::on_change(const std::string& key) {
@@ -68,71 +66,92 @@ void BucketChecker::on_change(const std::string& key) {
         return;
     }
     if (!key.ends_with(".manifest")) return;
-    // A manifest that arrives after a newer one may have lost its objects, and nothing restores it.
-    const broker::CheckpointId newest = broker::list_checkpoints(sound_)->back();
-    if (key != broker::manifest_key(newest)) return;
-    if (const Status restored = restore(newest); !restored)
-        context_.fail("checkpoint-broken", "{}: {}", key, restored.error().message);
+    restore(broker::parse_remote_name(key.substr(key.find('/') + 1))->id);
 }
 
-Status BucketChecker::restore(broker::CheckpointId id) {
-    std::set<std::string>& keys = needed_[broker::manifest_key(id)];
+void BucketChecker::restore(broker::CheckpointId id) {
+    std::set<std::string> keys;
     testing::MemoryObjectStore reader(objects_);
     reader.fault_of = [&keys](const std::string& key) {
         keys.insert(key);
         return testing::MemoryObjectStore::Fault::kNone;
     };
-    const auto loaded = broker::restore_cluster(reader, {.checkpoint = id});
-    if (!loaded) return loaded.error();
-    const cluster::ClusterData& data = loaded->metadata;
-    Restored& restored = restored_.emplace_back();
-    for (const auto& [topic_id, topic] : data.topics) {
-        RestoredPartition& partition = restored[topic.name];
-        partition.range.from = partition.range.end = topic.log_start_offset().value;
-        for (const auto& [group, cursor] : topic.cursors)
-            partition.offsets[group] = cursor.offset.value;
-        const cluster::RemoteLog* const log = data.remote_log(topic_id);
-        if (log == nullptr) continue;
-        for (const auto& [base, extent] : log->extents)
-            WALRUS_RETURN_IF_ERROR(read_extent(reader, topic_id, *log, extent,
-                                               partitions_.contains(topic.name), partition.range));
-    }
-    return {};
+    Result<CheckpointImage> image = load_image(
+        reader, id, context_.now_ms(), std::bind_front(&CheckpointChecker::is_watched, &checker_));
+    // A manifest that arrives after a newer one may lose its objects (spec/object_storage.md).
+    const bool is_late = broker::list_checkpoints(sound_)->back() != id;
+    if (!image && is_late) return context_.count("late manifests without their objects");
+    if (!image)
+        return context_.fail("checkpoint-broken", "{}: {}", broker::manifest_key(id),
+                             image.error().message);
+    if (!is_late) needed_[broker::manifest_key(id)] = std::move(keys);
+    for (const auto& [name, topic] : image->topics)
+        for (const auto& [index, partition] : topic.partitions)
+            context_.trace("checkpoint: {}-{} has {} records in the offsets {} to {} {}", name,
+                           index, partition.range.records.size(), partition.range.from,
+                           partition.range.end, partition.defect.value_or(""));
+    images_.push_back(*std::move(image));
 }
 
-void BucketChecker::check(const Restored& restored) {
-    // The checkpoint began before the topic was complete.
-    for (const auto& [name, checker] : partitions_)
-        if (!restored.contains(name)) return;
-    context_.count("checkpoints restored");
-    TransactionFates fates;
-    for (const auto& [name, checker] : partitions_)
-        checker->check_restored(restored.at(name).range, fates);
-    for (const auto& [transaction, fate] : fates)
-        if (fate.has_present && fate.has_absent)
-            context_.fail("checkpoint-atomicity", "a checkpoint has a part of transaction {}",
-                          transaction->number);
-    for (TransactionChecker* const checker : transactions_) {
-        for (const auto& [name, partition] : restored) {
-            if (!name.starts_with(checker->topic())) continue;
-            const auto found = partition.offsets.find(checker->transactional_id());
-            const std::uint64_t offset = found == partition.offsets.end() ? 0 : found->second;
-            // A restore lowers an offset that lies beyond the end of its partition.
-            if (offset < partition.range.end) checker->check_restored(offset, fates);
-        }
+std::vector<const CheckpointImage*> BucketChecker::kept() const {
+    std::vector<const CheckpointImage*> found;
+    for (const CheckpointImage& image : images_)
+        if (objects_.contains(broker::manifest_key(image.id))) found.push_back(&image);
+    return found;
+}
+
+std::string BucketChecker::check_placement(BrokerCluster& cluster) const {
+    const auto& partitions = cluster.first_member().member().state().data().topics;
+    // Older clusters have no default local retention, and many partitions roll over too slowly.
+    const bool offloads_all = offloads_quiet_ && partitions.size() < 30 &&
+                              cluster.settings().max_version >= cluster::kClusterVersion6;
+    for (const auto& [id, partition] : partitions) {
+        if (partition.is_companion()) continue;
+        const bool is_tiered =
+            cluster::has_remote_storage(partition.config) && !is_compacted(partition.config);
+        const Offset start = partition.log_start_offset();
+        if (!is_tiered && partition.is_remote(std::max(start, partition.compacted.end)))
+            return fmt::format("the records of {} have not returned to the disks", partition.name);
+        const bool has_local = start < partition.compacted.end ||
+                               std::max(start, partition.first().base) < partition.last().base;
+        if (is_tiered && offloads_all && has_local)
+            return fmt::format("the quiet partition {} is not offloaded", partition.name);
     }
+    return "";
+}
+
+bool BucketChecker::check_new_images() {
+    const bool has_new = checked_images_ < images_.size();
+    while (checked_images_ < images_.size()) checker_.check(images_[checked_images_++]);
+    return has_new;
+}
+
+std::string BucketChecker::check_erasure() {
+    for (const auto& [key, bytes] : objects_) {
+        if (!key.starts_with(broker::kObjectsFolder)) continue;
+        const Result<std::string> record = find_deleted_record(
+            bytes, images_.back(), std::bind_front(&CheckpointChecker::is_watched, &checker_));
+        if (!record) return fmt::format("{} cannot be read: {}", key, record.error().message);
+        if (!record->empty()) return fmt::format("{} still has the deleted {}", key, *record);
+    }
+    context_.count("buckets found free of deleted records");
+    return "";
 }
 
 std::string BucketChecker::check_checkpoints(BrokerCluster& cluster) {
-    if (!checkpoints_before_finish_) checkpoints_before_finish_ = restored_.size();
-    if (restored_.size() < *checkpoints_before_finish_ + 2) return "no checkpoint completes";
-    for (const Restored& restored : restored_) check(restored);
+    at_rest_ms_ = std::min(at_rest_ms_, context_.now_ms());
+    if (!check_new_images() || images_.back().began_ms < at_rest_ms_ || !images_.back().is_complete)
+        return awaited_;
+    awaited_ = erases_soon_ ? check_erasure() : "";
+    if (!awaited_.empty()) return awaited_;
     for (const auto& [id, topic] : cluster.first_member().member().state().data().topics)
         if (topic.has_remote_history) context_.count("partitions with remote history");
     return "";
 }
 
 std::string BucketChecker::finish(BrokerCluster& cluster) {
+    checker_.expect_deletions();
+    check_new_images();
     BrokerHost& host = cluster.first_member();
     const std::vector<std::string> topics = host.broker().topic_names();
     if (context_.now_ms() >= next_deletion_ms_) {

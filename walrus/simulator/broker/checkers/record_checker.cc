@@ -60,7 +60,8 @@ void RecordChecker::check_hidden_records() {
                           name_, written.transaction->number, *written.offset);
 }
 
-void RecordChecker::check_restored(const FetchedRange& range, TransactionFates& fates) {
+void RecordChecker::check_restored(const FetchedRange& range, std::uint64_t began_ms,
+                                   TransactionFates& fates) {
     std::set<std::uint64_t> present;
     for (const FetchedRecord& fetched : range.records) {
         check_present(fetched);
@@ -82,9 +83,10 @@ void RecordChecker::check_restored(const FetchedRange& range, TransactionFates& 
         if (tombstone_retention_ms_ && offset < range.end &&
             (is_replaced || (written.record.is_tombstone && !has_older)))
             continue;
-        if (written.transaction != nullptr)
+        const bool is_due = written.committed_ms < began_ms;
+        if (written.transaction != nullptr && !is_due)
             fates[written.transaction.get()].has_absent = true;
-        else if (offset < range.end)
+        else if (offset < range.end || is_due)
             context_.fail("checkpoint-record-lost",
                           "{}: a checkpoint up to offset {} lacks offset {}", name_, range.end,
                           offset);
@@ -96,6 +98,8 @@ void RecordChecker::place(Written& written, std::uint64_t offset) {
         context_.fail("record-duplicated", "{}: record {} is at the offsets {} and {}", name_,
                       written.record.id, *written.offset, offset);
     written.offset = offset;
+    if (written.transaction == nullptr || written.transaction->is_committed)
+        written.committed_ms = std::min(written.committed_ms, context_.now_ms());
     const std::uint64_t holder = ids_.try_emplace(offset, written.record.id).first->second;
     if (holder != written.record.id)
         context_.fail("record-lost", "{}: offset {} holds the records {} and {}", name_, offset,

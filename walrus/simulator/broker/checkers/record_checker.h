@@ -45,8 +45,8 @@ public:
     // Checks that no record of a committed transaction was missing from an earlier fetch.
     void check_hidden_records();
     // Checks the whole partition of a checkpoint, and adds what it shows of transactions to
-    // `fates`.
-    void check_restored(const FetchedRange& range, TransactionFates& fates);
+    // `fates`.  It must have the records that were known to be committed before `began_ms`.
+    void check_restored(const FetchedRange& range, std::uint64_t began_ms, TransactionFates& fates);
     // One past the last offset that is known to hold a record.
     std::uint64_t known_end() const { return ids_.empty() ? 0 : ids_.rbegin()->first + 1; }
 
@@ -56,6 +56,7 @@ private:
         std::shared_ptr<TransactionOutcome> transaction;
         std::uint64_t sent_ms = 0;
         std::optional<std::uint64_t> offset = {};  // Known once it was acknowledged or read.
+        std::uint64_t committed_ms = UINT64_MAX;   // When a client first knew it to be committed.
         bool was_hidden = false;  // A fetch left it out while its outcome was not known.
     };
 

@@ -25,6 +25,16 @@ bool deletes_record(const TopicRequest& request, const AcknowledgedRecord& recor
 
 }  // namespace
 
+TopicModel TopicModel::as_of(std::uint64_t earliest_ms, std::uint64_t latest_ms) const {
+    using enum TopicRequest::Outcome;
+    TopicModel past = *this;
+    std::erase_if(past.requests,
+                  [&](const TopicRequest& each) { return each.sent_ms > latest_ms; });
+    for (TopicRequest& each : past.requests)
+        if (each.outcome == kAccepted && each.ended_ms >= earliest_ms) each.outcome = kUnknown;
+    return past;
+}
+
 bool TopicModel::may_be_gone(const AcknowledgedRecord& record, std::uint64_t now_ms) const {
     std::uint64_t created_ms = 0;
     for (const TopicRequest& each : requests)
@@ -58,11 +68,27 @@ bool TopicModel::explains_retention(std::uint64_t retention_ms) const {
                              [&](const auto& each) { return each.retention_ms == retention_ms; });
 }
 
+bool TopicModel::explains_commit(std::int32_t partition, std::int64_t offset) const {
+    const auto is_commit = [&](const TopicRequest& each) {
+        return each.kind == TopicRequest::Kind::kCommit && each.partition == partition;
+    };
+    std::optional<std::uint64_t> last_sent_ms;
+    for (const TopicRequest& each : requests)
+        if (is_commit(each) && each.outcome == TopicRequest::Outcome::kAccepted)
+            last_sent_ms = each.sent_ms;
+    if (offset == 0) return !last_sent_ms;
+    return may_have_happened(*this, last_sent_ms.value_or(0), [&](const TopicRequest& each) {
+        return is_commit(each) && each.offset == offset;
+    });
+}
+
 const TopicRequest* TopicModel::find_lost_request(std::uint32_t partitions,
                                                   std::uint64_t retention_ms) const {
     using enum TopicRequest::Kind;
     for (const TopicRequest& request : requests) {
-        if (request.outcome != TopicRequest::Outcome::kAccepted || request.kind == kPurge) continue;
+        if (request.outcome != TopicRequest::Outcome::kAccepted || request.kind == kPurge ||
+            request.kind == kCommit)
+            continue;
         const auto since = [&](const auto& condition) {
             return may_have_happened(*this, request.sent_ms, condition);
         };

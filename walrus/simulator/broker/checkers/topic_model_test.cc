@@ -17,6 +17,23 @@ protected:
         {{Kind::kCreate, 10, 20, Outcome::kAccepted, 4, kLongMs, 0, 0, record_.topic}}, {}};
 };
 
+TEST_F(TopicModelTest, APurgeIsUncertainOnlyInAStateThatOverlapsIt) {
+    model_.requests.push_back({Kind::kPurge, 200, 210, Outcome::kAccepted, 0, 0, 0, 6});
+    EXPECT_FALSE(model_.as_of(150, 199).may_be_gone(record_, 199));
+    EXPECT_TRUE(model_.as_of(205, 300).may_be_gone(record_, 300));
+    EXPECT_FALSE(model_.as_of(205, 300).must_be_gone(record_));
+    EXPECT_TRUE(model_.as_of(211, 300).must_be_gone(record_));
+}
+
+TEST_F(TopicModelTest, ACommitReplacesTheEarlierOnesThatHaveEnded) {
+    EXPECT_TRUE(model_.explains_commit(0, 0));
+    model_.requests.push_back({Kind::kCommit, 200, 210, Outcome::kAccepted, 0, 0, 0, 1});
+    model_.requests.push_back({.kind = Kind::kCommit, .sent_ms = 300, .offset = 2});
+    model_.requests.push_back({Kind::kCommit, 400, 410, Outcome::kAccepted, 0, 0, 0, 3});
+    for (const std::int64_t offset : {0, 1, 2, 3, 4})
+        EXPECT_EQ(model_.explains_commit(0, offset), offset == 2 || offset == 3) << offset;
+}
+
 TEST_F(TopicModelTest, RefusedAndEarlierRequestsExcuseNoLoss) {
     model_.requests.push_back({Kind::kDelete, 1, 5, Outcome::kAccepted});
     model_.requests.push_back({Kind::kDelete, 200, 210, Outcome::kRefused});

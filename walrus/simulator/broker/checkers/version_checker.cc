@@ -12,7 +12,7 @@ namespace walrus::broker_sim {
 namespace {
 
 // What the releases of earlier cluster versions can read.  These numbers describe released builds,
-// so they never change and are not taken from the product's headers.
+// so they never change and are not taken from the product's headers.  Arrays begin at version 1.
 namespace released {
 constexpr std::uint8_t kRaftChannel = 0;
 constexpr std::uint8_t kSegmentsChannel = 1;
@@ -21,14 +21,13 @@ constexpr std::uint8_t kChannels = 4;
 constexpr char kRaftCodec = 1;
 constexpr std::size_t kRaftMessages = 12;
 constexpr char kSegmentCodec = 2;
-constexpr std::array<std::size_t, 6> kSegmentMessages = {13, 13, 14,
-                                                         15, 16, 16};  // From version 1 on.
+constexpr std::array<std::size_t, 7> kSegmentMessages = {13, 13, 14, 15, 16, 16, 17};
 constexpr std::size_t kCallHeaderBytes = 9;  // The kind, which is 0 for a request, and the id.
 constexpr char kCallCodec = 1;
-constexpr std::array<char, 6> kCalls = {4, 4, 4, 5, 6, 8};
-constexpr char kCommandCodec = 4;
-constexpr std::array<std::size_t, 6> kCommands = {21, 21, 22, 22, 22, 27};
-constexpr char kSnapshotCodec = 4;
+constexpr std::array<char, 7> kCalls = {4, 4, 4, 5, 6, 8, 8};
+constexpr std::array<char, 7> kCommandCodecs = {4, 4, 4, 4, 4, 4, 5};
+constexpr std::array<std::size_t, 7> kCommands = {21, 21, 22, 22, 22, 27, 32};
+constexpr std::array<char, 7> kSnapshotCodecs = {4, 4, 5, 5, 5, 6, 7};
 constexpr std::array<std::string_view, 9> kEntryPrefixes = {
     "cluster/version", "cluster/transactions", "cluster/id", "group/",        "transaction/",
     "producer/",       "cluster/rack/",        "configs/",   "cluster/origin"};
@@ -69,7 +68,7 @@ void VersionChecker::check_state(BrokerHost& host) {
 
 void VersionChecker::check_frame(BrokerHost& sender, std::uint8_t channel, std::string_view frame) {
     cluster_version_ = std::max(cluster_version_, sender.member().state().cluster_version());
-    if (cluster_version_ >= cluster::kClusterVersion7 || frame.empty()) return;
+    if (cluster_version_ >= cluster::kClusterVersion8 || frame.empty()) return;
     context_.count("frames checked for an older release");
     if (channel >= released::kChannels)
         reject(sender, fmt::format("a frame on channel {}", channel));
@@ -82,10 +81,13 @@ void VersionChecker::check_frame(BrokerHost& sender, std::uint8_t channel, std::
 }
 
 void VersionChecker::check_disk(BrokerHost& host) {
-    if (cluster_version_ >= cluster::kClusterVersion3 || !host.is_running()) return;
+    if (!host.is_running()) return;
+    cluster_version_ = std::max(cluster_version_, host.member().state().cluster_version());
+    if (cluster_version_ >= cluster::kClusterVersion8) return;
     if (const char version = host.member().state().snapshot().front();
-        version > released::kSnapshotCodec)
+        version > released::kSnapshotCodecs.at(cluster_version_ - 1))
         reject(host, fmt::format("a snapshot of version {}", int{version}));
+    if (cluster_version_ >= cluster::kClusterVersion3) return;
     for (const std::string& path : host.disk().files())
         if (path.ends_with("/catalog")) reject(host, fmt::format("the file {}", path));
 }
@@ -121,7 +123,7 @@ std::string VersionChecker::too_new_in_raft_frame(std::string_view frame) const 
 }
 
 std::string VersionChecker::too_new_in_command(std::string_view bytes) const {
-    if (bytes.front() > released::kCommandCodec)
+    if (bytes.front() > released::kCommandCodecs.at(cluster_version_ - 1))
         return fmt::format("a metadata command of version {}", int{bytes.front()});
     const auto command = cluster::decode_command(as_bytes(bytes));
     if (!command) return "a malformed metadata command";

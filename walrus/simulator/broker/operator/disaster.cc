@@ -10,7 +10,8 @@ Disaster::Disaster(BrokerCluster& cluster) : cluster_(cluster) {
         context.run_until([] { return false; }, duration_ms);
     };
     const std::vector<BrokerHost*> members = cluster.members();
-    const bool can_recover = members.size() == cluster.replicas() && members.size() > 1;
+    const bool can_recover =
+        members.size() > 1 && (members.size() == cluster.replicas() || cluster.bucket() != nullptr);
     const bool restores = cluster.bucket() != nullptr && (!can_recover || context.one_in(2));
     if (!restores && !can_recover) return;
     wait(1'000);  // The slowest follower receives the last records.

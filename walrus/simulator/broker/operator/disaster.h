@@ -10,8 +10,9 @@ namespace walrus::broker_sim {
 
 class Disaster final : public Workload {
 public:
-    // Recovers one broker that has all replicas, or restores the newest checkpoint on a new
-    // machine. Does nothing if neither is possible.  The newest checkpoint must have all records.
+    // Recovers one broker, or restores the newest checkpoint on a new machine.  Without a bucket,
+    // it does nothing unless a broker has all replicas.  The newest checkpoint must have all
+    // records.
     explicit Disaster(BrokerCluster& cluster);
 
     // Waits until every checked partition has been read to its former end.

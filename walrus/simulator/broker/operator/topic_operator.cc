@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "walrus/broker/topics/topic_checks.h"
+#include "walrus/simulator/broker/checkers/bucket_checker.h"
 
 namespace walrus::broker_sim {
 namespace {
@@ -16,6 +17,8 @@ constexpr std::uint64_t kDefaultRetentionMs = 604'800'000;
 TopicOperator::TopicOperator(BrokerCluster& cluster, std::string topic)
     : cluster_(cluster), context_(cluster.context()), topic_(std::move(topic)) {
     if (starts_with_records_) auditor_.emplace(cluster, topic_, model_);
+    if (starts_with_records_ && cluster.bucket() != nullptr)
+        cluster.bucket()->checkpoints().watch(topic_, model_);
     step();
 }
 
@@ -87,6 +90,7 @@ void TopicOperator::send(TopicRequest::Kind kind) {
         case kAlter: return alter(request);
         case kDelete: return remove(request);
         case kPurge: return purge(request);
+        case kCommit: return;  // No group reads this topic.
         case kGrow:
             request.partitions = draw_partitions();
             return submit(request, wire::CreatePartitionsRequest{
