@@ -17,6 +17,7 @@
 #include "walrus/cluster/metadata/share_state.h"
 #include "walrus/cluster/metadata/topics/pin.h"
 #include "walrus/cluster/metadata/topics/topic_lookup.h"
+#include "walrus/cluster/segments/health/cluster_health.h"
 
 namespace walrus::broker {
 namespace {
@@ -24,6 +25,7 @@ namespace {
 constexpr std::size_t kCheckpointStepEntries = 1'000;
 constexpr std::size_t kCheckpointStepBytes = 512 << 10;
 constexpr std::size_t kGoalsPerReminder = 10'000;
+constexpr const char* kUnpinnedReason = "records were deleted before their upload";
 constexpr std::uint64_t kUploadPollMs = 100;
 constexpr std::uint64_t kReminderMs = 1'000;
 constexpr std::uint64_t kProgressNoteMs = 5'000;
@@ -135,8 +137,10 @@ void CheckpointWriter::start() {
                 {kCheckpointProgressNote, "collecting the end offsets"}};
             if (core_.state().cluster_version() >= cluster::kClusterVersion8) {
                 manifest_.version = kCheckpointFormat2;
-                if (!mutant_on(Mutant::kCheckpointPinsNothing))
-                    notes.push_back(cluster::pin_note(core_.member->self()));
+                // A delayed command of a former controller must not replace a later pin.
+                cluster::Note pin = cluster::pin_note(core_.member->self());
+                pin.expect_version = core_.state().note(pin.name).version;
+                if (!mutant_on(Mutant::kCheckpointPinsNothing)) notes.push_back(std::move(pin));
             }
             set_notes(std::move(notes), [this](cluster::Index index) {
                 manifest_.id = cluster::make_object_id(parts_.claim.generation, index);
@@ -228,9 +232,14 @@ Result<bool> CheckpointWriter::add_partition(CutEntry& entry, PendingTopic& whol
             ? std::max({view.stable_uploaded_end(), topic->last().base, entry.log_start})
             : cut.end;
     partition.start = std::min(std::max(entry.log_start, topic->retained_start()), partition.end);
-    if (has_lost_unread_records(partition, entry.log_start) &&
-        allows_uploads(core_.configs, topic->config) && !mutant_on(Mutant::kCheckpointPinsNothing))
-        partition.incomplete_reason = "records were deleted before their upload";
+    if (partition.start > entry.log_start && allows_uploads(core_.configs, topic->config) &&
+        !mutant_on(Mutant::kCheckpointPinsNothing)) {
+        // Where no attempt can keep a pin, only the records that a group still needs count.
+        const bool can_pin = manifest_.version >= kCheckpointFormat2 &&
+                             !core_.cluster_member->health().conditions().disks.is_any_low();
+        if (can_pin || has_lost_unread_records(partition, entry.log_start))
+            partition.incomplete_reason = kUnpinnedReason;
+    }
     if (is_uploaded)
         partition.aborted = cut.aborted;
     else if (view.stable_uploaded_end() > partition.start)
@@ -241,7 +250,10 @@ Result<bool> CheckpointWriter::add_partition(CutEntry& entry, PendingTopic& whol
     if (!entry.is_offline && partition.compacted_end > undecided_start(cut))
         return Error{Errc::kBusy,
                      fmt::format("partition {} was compacted before its upload", topic->name)};
-    if (manifest_.version < kCheckpointFormat2 && !partition.incomplete_reason.empty())
+    // The next attempt may keep its pin.
+    const bool is_retried = manifest_.version < kCheckpointFormat2 ||
+                            (!parts_.must_finish && partition.incomplete_reason == kUnpinnedReason);
+    if (is_retried && !partition.incomplete_reason.empty())
         return Error{Errc::kBusy, fmt::format("partition {} is incomplete: {}", topic->name,
                                               partition.incomplete_reason)};
     partition.leader_epoch = topic->last().leader_epoch;

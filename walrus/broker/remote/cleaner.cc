@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "walrus/base/coverage_mark.h"
+#include "walrus/base/text.h"
 #include "walrus/broker/mutants.h"
 #include "walrus/broker/outcomes.h"
 #include "walrus/broker/remote/extent_damage.h"
@@ -19,11 +20,30 @@ constexpr std::uint64_t kPassesPerSweep = 12;
 constexpr std::uint64_t kFirstSweepRetryMs = 10'000;
 constexpr std::size_t kObjectsPerScan = 10'000;
 
+// The cleanup entry tells the next controller which checkpoints have kept their objects.
+std::string cleanup_text(std::uint32_t generation, const KeptCheckpoints& kept) {
+    std::string text = fmt::format("{} {}", generation, kept.recent_index);
+    for (const auto& [index, end] : kept.older_ends) text += fmt::format(" {}", index);
+    return text;
+}
+
+KeptCheckpoints parse_cleanup_text(std::uint32_t generation, const std::string& text) {
+    const std::vector<std::string> words = split_words(text);
+    if (words.size() < 2 || leading_number(words[0]) != generation) return {};
+    KeptCheckpoints kept{.recent_index = leading_number(words[1])};
+    for (const std::string& word : std::span(words).subspan(2))
+        kept.older_ends[leading_number(word)] = UINT64_MAX;
+    return kept;
+}
+
 }  // namespace
 
 void Cleaner::tick() {
     if (is_running_ || core_.loop.now_ms() < next_pass_ms_) return;
     is_running_ = true;
+    if (kept_.all.empty())
+        kept_ = parse_cleanup_text(claim_.generation,
+                                   core_.state().note(cluster::kCleanupFenceNote).text);
     std::vector<CheckpointId> in_use;
     for (const auto& [topic, restore] : core_.state().data().topic_restores)
         in_use.push_back(restore.checkpoint);
@@ -37,13 +57,13 @@ void Cleaner::tick() {
 void Cleaner::on_checkpoints_expired(KeptCheckpoints kept) {
     kept_ = std::move(kept);
     if (!std::exchange(needs_fence_, false) && !kept_.has_changed) return begin_scan();
-    core_.member->propose(cluster::SetNotes{{{cluster::kCleanupFenceNote, "fenced"}}},
-                          scope_.guard([this](const Result<cluster::CommandResult>& result) {
-                              if (!result) return end_pass(result.error());
-                              result->applied()
-                                  ? begin_scan()
-                                  : end_pass(command_error("metadata update", result->outcome));
-                          }));
+    core_.member->propose(
+        cluster::SetNotes{{{cluster::kCleanupFenceNote, cleanup_text(claim_.generation, kept_)}}},
+        scope_.guard([this](const Result<cluster::CommandResult>& result) {
+            if (!result) return end_pass(result.error());
+            result->applied() ? begin_scan()
+                              : end_pass(command_error("metadata update", result->outcome));
+        }));
 }
 
 bool Cleaner::is_due(cluster::ObjectId id, const cluster::StoredObject& object) const {

@@ -115,7 +115,10 @@ void RemoteStorage::tick_controller(const BucketClaim& claim) {
     scrubber_->tick();
     history_loader_->tick();
     const std::uint64_t now_ms = core_.loop.now_ms();
-    if (checkpoint_ != nullptr || now_ms < retry_at_ms_ || !is_checkpoint_due()) return;
+    if (checkpoint_ != nullptr || is_releasing_pin_ || now_ms < retry_at_ms_ ||
+        !is_checkpoint_due())
+        return;
+    if (!core_.state().node(core_.self())->serves()) return;  // Its pin would not hold.
     const bool must_finish =
         voided_since_ms_ && now_ms >= *voided_since_ms_ + remote_.options().offline_timeout_ms;
     checkpoint_ = std::make_shared<CheckpointWriter>(

@@ -105,6 +105,11 @@ Result<KeptCheckpoints> expire_checkpoints(RemoteContext& remote, const BucketCl
         if (!parsed || parsed->kind != RemoteName::Kind::kManifest || parsed->is_unfinished)
             continue;
         newest = parsed->id;
+        // A manifest whose write arrives this late may have lost its objects.
+        const cluster::Index index = cluster::index_of(newest);
+        if (cluster::generation_of(newest) == claim.generation && index < previous.recent_index &&
+            !previous.older_ends.contains(index))
+            continue;
         const auto known = previous.all.find(newest);
         (cluster::generation_of(newest) < claim.generation ? result.all : own)[newest] =
             known == previous.all.end() ? std::nullopt : known->second;

@@ -10,11 +10,22 @@
 namespace walrus::broker {
 namespace {
 
+// Returns true unless the index proves that the extent has no batches after its end.
+bool has_tail(const LiveExtent& live, std::string_view index_bytes) {
+    const auto index = decode_extent_index(index_bytes, live.topic, live.extent);
+    return !index || index->blocks.back().end > live.extent.end;
+}
+
 // Returns true if the live extents and the footer fill the object.
 bool is_clean_object(objectstore::ObjectStore& store, const RewriteSource& source) {
     std::map<std::uint32_t, std::uint64_t> sizes;  // Restored topics can share an extent.
     for (const LiveExtent& each : source.extents) {
         if (each.start > each.extent.base) return false;
+        const objectstore::ByteRange index{
+            std::uint64_t{each.extent.position} + each.extent.batch_bytes, each.extent.index_bytes};
+        if (each.may_have_tail &&
+            has_tail(each, store.get(object_key(source.object), index).value_or("")))
+            return false;
         sizes[each.extent.position] = each.extent.size_bytes();
     }
     const Result<std::string> trailer =
@@ -32,7 +43,7 @@ Result<cluster::Extent> copy_trimmed(const LiveExtent& live, std::string_view by
     const cluster::Extent& old = live.extent;
     const auto index = decode_extent_index(bytes.substr(old.batch_bytes), live.topic, old);
     if (!index) return index.error();
-    builder.begin_extent(live.topic, live.start);
+    builder.begin_extent(live.topic, std::max(live.start, old.base));
     builder.add_aborted(index->aborted);
     for (std::string_view rest = bytes.substr(0, old.batch_bytes); !rest.empty();) {
         const auto batch = records::RecordBatchView::parse(as_bytes(rest));
@@ -56,7 +67,8 @@ Result<cluster::ExtentMove> copy_live(const LiveExtent& live, std::string_view o
     const std::string_view bytes =
         object.substr(std::min<std::size_t>(object.size(), extent.position), extent.size_bytes());
     WALRUS_RETURN_IF_ERROR(verify_extent(bytes, live.topic, extent));
-    if (live.start <= extent.base)
+    if (live.start <= extent.base &&
+        !(live.may_have_tail && has_tail(live, bytes.substr(extent.batch_bytes))))
         return cluster::ExtentMove{live.topic, extent,
                                    builder.copy_extent({live.topic, live.name, extent}, bytes)};
     const Result<cluster::Extent> trimmed = copy_trimmed(live, bytes, builder);

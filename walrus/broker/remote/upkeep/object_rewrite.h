@@ -13,6 +13,8 @@ struct LiveExtent {
     std::string name = {};
     cluster::Extent extent = {};
     Offset start = {};  // The copy omits the records before this offset.
+    bool may_have_tail =
+        false;  // A restore may have cut it.  The copy omits the batches after its end.
 };
 
 struct RewriteSource {

@@ -24,6 +24,16 @@ bool is_sparse(const cluster::StoredObject& object) {
     return std::uint64_t{object.live_bytes} * 4 < object.size_bytes;
 }
 
+// Returns true for the last extent that a restore has given its partition.
+bool ends_restored_history(const cluster::RemoteLog& log, const cluster::Extent& extent,
+                           std::uint32_t current_generation) {
+    const std::uint32_t generation = cluster::generation_of(extent.object);
+    if (extent.origin == 0 && generation == current_generation) return false;
+    const cluster::Extent* const next = log.find(extent.end);
+    return next == nullptr || next->origin != extent.origin ||
+           cluster::generation_of(next->object) != generation;
+}
+
 }  // namespace
 
 bool Rewriter::is_erasure_due() const {
@@ -68,8 +78,10 @@ void Rewriter::walk(cluster::TopicId partition, std::uint64_t offset, Visit visi
 void Rewriter::measure(const cluster::Topic& partition, const cluster::Extent& extent) {
     Usage& usage = usage_[extent.object];
     usage.bytes += extent.size_bytes() + footer_entry_bytes(partition.name);
-    usage.is_suspect =
-        usage.is_suspect || extent.origin != 0 || extent.base < partition.log_start_offset();
+    usage.is_suspect = usage.is_suspect || extent.origin != 0 ||
+                       extent.base < partition.log_start_offset() ||
+                       ends_restored_history(*core_.state().data().remote_log(partition.id), extent,
+                                             claim_.generation);
 }
 
 void Rewriter::select(cluster::ObjectId next) {
@@ -101,7 +113,9 @@ void Rewriter::collect(const cluster::Topic& partition, const cluster::Extent& e
     const bool may_trim = core_.state().cluster_version() >= cluster::kClusterVersion8 &&
                           partition.retained_start() < extent.end;
     source->second.extents.push_back(
-        {partition.id, partition.name, extent, may_trim ? partition.retained_start() : Offset()});
+        {partition.id, partition.name, extent, may_trim ? partition.retained_start() : Offset(),
+         may_trim && ends_restored_history(*core_.state().data().remote_log(partition.id), extent,
+                                           claim_.generation)});
 }
 
 std::vector<RewriteSource> Rewriter::take_sources() {

@@ -32,7 +32,7 @@ private:
     using Visit = void (Rewriter::*)(const cluster::Topic&, const cluster::Extent&);
     struct Usage {
         std::uint64_t bytes = 0;  // The live extents and their footer entries.
-        bool is_suspect = false;  // An extent begins with deleted records, or may be shared.
+        bool is_suspect = false;  // An extent may have deleted records, or may be shared.
     };
 
     bool is_erasure_due() const;

@@ -135,6 +135,31 @@ TEST(Erasure, DeletedRecordsLeaveASharedObjectAndTheStartOfABatch) {
               written);
 }
 
+TEST(Erasure, ARestoredTopicDoesNotKeepTheRecordsAfterItsCheckpoint) {
+    TestBucket bucket;
+    RemoteCluster running(
+        bucket.options_with([](RemoteOptions& options) { options.erasure_deadline_ms = 3'000; }));
+    World& world = running.world_;
+    running.make_tiered("t");
+    ASSERT_NE(running.checkpoint(), 0U);
+    const Values written = running.fill("t", 5);
+    bucket.reject("objects/");
+    world[1].remote_storage()->request_checkpoint([](const auto&) {});
+    ASSERT_TRUE(world.run_until(
+        [&] { return running.status().checkpoint_progress.starts_with("waiting"); }));
+    for (int i = 0; i < 6; ++i) running.append("t", {"secret"});
+    world.run_for(2'000);
+    bucket.set_down(false);
+    ASSERT_TRUE(world.run_until([&] { return running.status().checkpoint_progress.empty(); }));
+    ASSERT_EQ(running.data().remote_log(running.topic("t").id)->find({})->end, Offset{10});
+    ASSERT_TRUE(world.drop(1, "t"));
+    ASSERT_TRUE(running.restore_topic({.topic = "t"}));
+    world.run_for(3'000);
+    for (int i = 0; i < 2; ++i) ASSERT_NE(running.checkpoint(), 0U);
+    EXPECT_TRUE(world.run_until([&] { return !bucket.has_text("secret"); }));
+    EXPECT_EQ(running.committed("t"), written);
+}
+
 TEST(Erasure, TopicsWithDifferentRetentionsShareNoObject) {
     TestBucket bucket;
     RemoteCluster running(bucket.options(3'600'000));
@@ -175,6 +200,25 @@ TEST(HourlyCheckpoints, TheyKeepTheirOwnRecordsAndNoOthers) {
               Values{"hourly"});
     ASSERT_NE(begin_hour(), 0U);
     EXPECT_TRUE(world.run_until([&] { return !bucket.has_text("hourly"); }));
+}
+
+TEST(HourlyCheckpoints, AManifestThatArrivesAfterItsObjectsHaveGoneIsNotKept) {
+    TestBucket bucket;
+    RemoteCluster running(bucket.options_with([](RemoteOptions& options) {
+        options.hourly_checkpoints_kept = 100;
+        options.hour_ms = 10'000;
+    }));
+    running.make("t");
+    running.append("t", {"late"});
+    running.world_.run_for(10'000);
+    const std::string key = manifest_key(running.checkpoint());
+    auto delayed = bucket.objects.extract(key);
+    ASSERT_TRUE(running.world_.drop(1, "t"));
+    for (int i = 0; i < 2; ++i) ASSERT_NE(running.checkpoint(), 0U);
+    ASSERT_TRUE(running.world_.run_until([&] { return !bucket.has_text("late"); }));
+    running.world_.kill(running.world_.controller());
+    bucket.objects.insert(std::move(delayed));
+    EXPECT_TRUE(running.world_.run_until([&] { return !bucket.objects.contains(key); }));
 }
 
 TEST(BucketScrub, ItReplacesWhatTheBrokersHaveAndMakesCheckpointsPartialOtherwise) {

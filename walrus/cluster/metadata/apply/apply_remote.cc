@@ -106,7 +106,7 @@ void move_extent(ClusterData& data, Index index, ObjectId object, const ExtentMo
     const RemoteLog* const log = data.remote_log(move.topic);
     const Extent* const current = log == nullptr ? nullptr : log->find(move.extent.base);
     if (current == nullptr || *current != move.extent || current->object == object) return;
-    if (move.trimmed &&
+    if (move.trimmed && move.trimmed->base != move.extent.base &&
         (move.extent.base != log->extents.begin()->second.base ||
          move.trimmed->base > std::as_const(data).topics.at(move.topic).retained_start()))
         return;
