@@ -2,9 +2,62 @@
 
 #include <algorithm>
 
+#include "walrus/broker/remote/bucket.h"
+#include "walrus/broker/remote/remote_reader.h"
+#include "walrus/broker/remote/upkeep/lost_records.h"
+#include "walrus/cluster/metadata/segment_list.h"
 #include "walrus/records/record_batch.h"
 
 namespace walrus::broker {
+namespace {
+
+// Returns true if the marker of a transaction at `offset` may be among lost records that the bucket
+// has.  The ledger has not seen such a marker, and takes the producer's next one for it.
+bool may_have_marker_in_bucket(Core& core, cluster::TopicId id, Offset offset) {
+    const cluster::Topic* const topic = core.options.remote == nullptr ? nullptr : core.topic(id);
+    const cluster::Segment* const first =
+        topic == nullptr ? nullptr : cluster::segment_containing(*topic, offset);
+    if (first == nullptr || first->state != cluster::SegmentState::kSealed) return false;
+    const std::uint64_t decided_ms = first->sealed_ms + 2 * core.options.transaction_max_timeout_ms;
+    for (auto at = topic->segments.find(first->number);
+         at != topic->segments.end() && at->second.opened_ms <= decided_ms; ++at) {
+        const cluster::Segment& segment = at->second;
+        if (segment.lost_records == 0) continue;
+        const std::uint32_t generation =
+            bucket_claim(core.state()).value_or(BucketClaim()).generation;
+        const member::LockedNotes main = core.member->lock_notes();
+        const cluster::RemoteLog* const log = main.remote_log(id);
+        if (log != nullptr && has_lost_records(*log, segment, segment.base + segment.length,
+                                               segment.end(), generation))
+            return true;
+    }
+    return false;
+}
+
+// Adds the aborted transactions of the offsets up to `end`, as the stable extents list them.
+void find_aborted_in_bucket(Core& core, Reading reading, Offset end, AbortSearch::Aborted found,
+                            AbortSearch::Done done) {
+    if (reading.from >= end) {
+        normalize_aborted(found);
+        return done(std::move(found));
+    }
+    if (core.topic(reading.topic) == nullptr) return done(broker_closed());
+    RemoteReader::of(core).value()->read(
+        reading, [&core, reading, end, found = std::move(found),
+                  done = std::move(done)](const Result<Batches>& batches) mutable {
+            if (!batches) return done(batches.error());
+            // A read that has waited for its download returns the local batches, and is repeated.
+            if (const auto& aborted = batches->front().aborted; aborted != nullptr) {
+                found.insert(found.end(), aborted->begin(), aborted->end());
+                reading.from = batches->back().offset + batches->back().records;
+            }
+            core.later([&core, reading, end, found, done] {
+                find_aborted_in_bucket(core, reading, end, found, done);
+            });
+        });
+}
+
+}  // namespace
 
 struct AbortSearch::Question {
     Offset from;
@@ -37,6 +90,11 @@ void AbortSearch::search(const records::TransactionLedger& ledger, const Batches
     const Offset from = batches.front().offset;
     const Offset to = batches.back().offset + batches.back().records;
     if (batches.front().aborted != nullptr) return done(*batches.front().aborted);
+    if (may_have_marker_in_bucket(core_, topic_, from)) {
+        const Offset start = std::max(from, core_.topic(topic_)->retained_start());
+        return find_aborted_in_bucket(core_, {topic_, start, kRemoteBlockBytes, core_.alive}, to,
+                                      {}, std::move(done));
+    }
     if (from >= ledger.known_from) return done(ledger.aborted_in(from, to));
 
     Scan scan{.seen = {}, .end = from};

@@ -132,6 +132,30 @@ TEST_F(BucketSafety, AnOfflinePartitionAndItsUnfinishedCommitGivePartialCheckpoi
     EXPECT_EQ(next->committed("single"), uploaded);
 }
 
+TEST_F(BucketSafety, ATransactionStaysCommittedIfOnlyTheBucketHasItsMarker) {
+    running.make("t", {{"walrus.segment.records", "4"}});
+    Texts written = running.fill("t", 3);
+    const Transactor producer = running.init("producer");
+    running.write(producer, "t", written.emplace_back("committed"));
+    ASSERT_EQ(running.end(producer, true), ErrorCode::kNone);
+    ASSERT_NE(running.checkpoint(), 0U);
+    const cluster::Segment last = running.topic("t").last();
+    ASSERT_EQ(last.base, Offset{4});
+    const cluster::SegmentKey key{running.topic("t").id, last.number};
+    member::ClusterMember& controller = world.member(world.controller());
+    controller.propose(cluster::BeginSeal{key, last.epoch}, [&](const auto& result) {
+        controller.propose(
+            cluster::UncleanSeal{.key = key, .expect_epoch = result->epoch, .reason = "test"},
+            [](const auto&) {});
+    });
+    ASSERT_TRUE(world.run_until([&] { return running.topic("t").last().base.value == 8; }));
+    running.committed("t");  // This read makes the leader end the hanging transaction.
+    world.run_for(100);
+    EXPECT_EQ(running.committed("t"), written);
+    ASSERT_TRUE(world.run_until([&] { return running.topic("t").compacted.end.value == 8; }));
+    EXPECT_EQ(running.committed("t"), written);
+}
+
 TEST_F(BucketSafety, ACorruptObjectIsUploadedAgainBeforeItsSegmentsAreDeleted) {
     running.make("t", {{"walrus.segment.records", "10"}, {"retention.ms", "-1"}});
     const Texts written = running.fill("t", 35);

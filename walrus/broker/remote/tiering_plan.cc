@@ -41,7 +41,10 @@ Offset merge_start(const LedPartition& partition, std::uint64_t object_bytes) {
     Offset start = partition.stable_uploaded_end();
     if (partition.log == nullptr) return start;
     const cluster::Topic& topic = partition.topic;
-    const Offset first_local = std::max({topic.trimmed, topic.first().base, topic.compacted.end});
+    Offset first_local = std::max({topic.trimmed, topic.first().base, topic.compacted.end});
+    // The extents from before a loss stay as they are, because only they have the lost records.
+    for (const auto& [number, segment] : topic.segments)
+        if (segment.lost_records > 0) first_local = std::max(first_local, segment.end());
     std::uint64_t newer_bytes = 0;
     std::size_t count = 0;
     for (auto at = partition.log->extents.rbegin(); at != partition.log->extents.rend(); ++at) {

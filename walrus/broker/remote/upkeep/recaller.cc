@@ -7,6 +7,7 @@
 
 #include "walrus/broker/remote/remote_context.h"
 #include "walrus/broker/remote/tiering_plan.h"
+#include "walrus/broker/remote/upkeep/lost_records.h"
 #include "walrus/broker/shards/shard_client.h"
 #include "walrus/cluster/segments/health/cluster_health.h"
 #include "walrus/cluster/segments/repair/throttle.h"
@@ -20,21 +21,18 @@ constexpr const char* kRecallActivity = "copy of records to the disks";
 Offset bucket_only_end(const cluster::ClusterState& state, const cluster::Topic& partition,
                        const cluster::RemoteLog& log, std::uint32_t generation) {
     Offset end = partition.has_remote_history ? partition.first().base : Offset();
-    // An extent that was uploaded after a loss has only a gap there.
-    const auto has_lost_records = [&](const cluster::Segment& segment, Offset shift) {
+    const auto is_only_uploaded = [&](const cluster::Segment& segment, Offset shift) {
         if (segment.lost_records == 0) return false;
         const Offset from =
             std::max(partition.log_start_offset(), shift + segment.base.value + segment.length);
-        const cluster::Extent* const extent = log.find(from);
-        return from < shift + segment.end().value && extent != nullptr && extent->is_stable &&
-               extent->object < cluster::make_object_id(generation, segment.version);
+        return has_lost_records(log, segment, from, shift + segment.end().value, generation);
     };
     for (const auto& [number, segment] : partition.segments)
-        if (segment.end() > partition.compacted.end && has_lost_records(segment, {}))
+        if (segment.end() > partition.compacted.end && is_only_uploaded(segment, {}))
             end = segment.end();
     if (const cluster::Topic* const output = state.topic(partition.compacted.companion))
         for (const auto& [number, segment] : output->segments)
-            if (has_lost_records(segment, partition.compacted.base))
+            if (is_only_uploaded(segment, partition.compacted.base))
                 end = std::max(end, partition.compacted.end);
     return end;
 }
