@@ -317,11 +317,12 @@ void PartitionReader::fetch_retained(Offset from, std::uint64_t max_bytes, bool 
     auto on_read = [self = kept(), is_committed,
                     end = is_committed ? known->stable_end(high_watermark) : high_watermark,
                     done = std::move(done)](Result<Batches> batches) {
-        if (batches)
-            std::erase_if(*batches, [&](const auto& batch) { return batch.offset >= end; });
-        if (batches && is_committed && AbortSearch::is_needed(*batches))
-            return self->add_aborted(*std::move(batches), done);
-        self->answer_fetch(std::move(batches), done);
+        if (!batches) return self->answer_fetch(batches.error(), done);
+        Batches readable = *std::move(batches);
+        std::erase_if(readable, [&](const auto& batch) { return batch.offset >= end; });
+        if (is_committed && AbortSearch::is_needed(readable))
+            return self->add_aborted(std::move(readable), done);
+        self->answer_fetch(std::move(readable), done);
     };
     read_batches(core_, {found->id, from, max_bytes, reader}, std::move(on_read));
 }
