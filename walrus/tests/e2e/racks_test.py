@@ -105,6 +105,8 @@ class FollowerReads(RackCase):
         self.assertGreater(self.fetched_bytes(self.follower), before)
 
     def test_the_leader_serves_a_consumer_that_comes_back_without_progress(self):
+        # Both followers can acknowledge a record before the leader's own replica can serve it.
+        until("the leader serves", lambda: self.session(self.leader, "").poll({0: 0})[0].records)
         session = self.session(self.leader, self.racks[self.follower])
         self.assertEqual(session.poll({0: 0})[0].preferred_replica, self.follower)
         self.assertTrue(session.poll({0: 0})[0].records)
