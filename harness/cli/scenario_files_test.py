@@ -10,6 +10,7 @@ import io
 import json
 import os
 import re
+import shlex
 import signal
 import subprocess
 import sys
@@ -119,6 +120,37 @@ class Reference(FileCase):
     def test_every_openmessaging_key_is_documented(self):
         keys = self.accepted(WORKLOAD + f"{self.UNKNOWN}: 1\n", "w.yaml")
         self.assert_documented("OpenMessaging workloads", keys)
+
+
+class Tutorials(FileCase):
+    """Checks the files and commands of the tutorials without measuring anything."""
+
+    def check_page(self, name: str) -> None:
+        page = (PROJECT / "harness/docs" / name).read_text()
+        files = re.findall(r"(?ms)^cat >(\S+) <<'END'\n(.*?)^END$", page)
+        commands = re.findall(r"(?m)^(?:\$ )?walrus-harness (.*)", page)
+        self.assertTrue(commands)
+        for subcommand, *words in map(shlex.split, commands):
+            usage = harness(subcommand, "--help")
+            self.assertIn(f" {subcommand} [OPTIONS]", usage)
+            self.assertLessEqual({word for word in words if word.startswith("--")},
+                                 set(re.findall(r"--[\w-]+", usage)))
+        overrides = [f"--set={value}" for value in re.findall(r"--set ([\w.]+=\w+)", page)]
+        for file_name, content in files:
+            path = self.write(content, file_name)
+            if 'kind = "driver"' not in content:  # The scenario that uses a driver file checks it.
+                self.assertIn(f"{file_name}: ok", harness("validate", path, *overrides))
+
+    def test_compare_systems(self) -> None:
+        if re.search(r"rocksdb .*not in this build", harness("list")):
+            self.skipTest("the harness was built without RocksDB")
+        self.check_page("benchmarking.md")
+
+    def test_gate_ci(self) -> None:
+        self.check_page("gate-tutorial.md")
+
+    def test_a_system_under_faults(self) -> None:
+        self.check_page("fault-tutorial.md")
 
 
 class Advice(FileCase):
