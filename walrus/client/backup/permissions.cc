@@ -28,16 +28,21 @@ Result<std::set<std::string>> denied_topic_patterns(KafkaNodes& source,
         else if (resource.name != "*" && !is_internal_topic(resource.name))
             pattern_of_name[resource.name] = resource.name;
     }
-    std::vector<MetadataTopic> names;
-    for (const auto& [name, pattern] : pattern_of_name)
-        if (source.topic(name) == nullptr) names.push_back({.name = name});
-    const auto response = source.ask_controller<MetadataResponse>(
-        MetadataRequest{.topics = std::move(names), .allow_auto_topic_creation = false}, 5);
-    if (!response) return response.error();
+    constexpr std::size_t kNamesPerRequest = 5'000;
     std::set<std::string> denied;
-    for (const MetadataTopicResponse& topic : response->topics)
-        if (topic.error == ErrorCode::kTopicAuthorizationFailed)
-            denied.insert(pattern_of_name[topic.name]);
+    for (auto next = pattern_of_name.begin(); next != pattern_of_name.end();) {
+        std::vector<MetadataTopic> names;
+        for (; next != pattern_of_name.end() && names.size() < kNamesPerRequest; ++next)
+            if (source.topic(next->first) == nullptr) names.push_back({.name = next->first});
+        const auto response = source.ask_controller<MetadataResponse>(
+            MetadataRequest{.topics = std::move(names), .allow_auto_topic_creation = false}, 5);
+        if (!response) return response.error();
+        for (const MetadataTopicResponse& topic : response->topics)
+            if (const auto asked = pattern_of_name.find(topic.name);
+                asked != pattern_of_name.end() &&
+                topic.error == ErrorCode::kTopicAuthorizationFailed)
+                denied.insert(asked->second);
+    }
     return denied;
 }
 

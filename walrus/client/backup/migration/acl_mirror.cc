@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 
 #include "walrus/protocol/kafka/user_messages.h"
@@ -43,6 +44,25 @@ Result<DescribeAclsResponse> describe_all_acls(KafkaNodes& nodes) {
         DescribeAclsRequest{{.pattern_type = PatternType::kAny}}, 1);
     if (response) WALRUS_RETURN_IF_ERROR(check_is_final(*response));
     return response;
+}
+
+// Sends ACLs or filters in requests that stay within the broker's limits, and joins the results.
+template <class Request, class Response, class Item>
+Result<Response> change_acls_in_parts(KafkaNodes& nodes, const std::vector<Item>& items) {
+    constexpr std::ptrdiff_t kAclsPerRequest = 250;
+    Response joined;
+    for (auto next = items.begin(); next != items.end();) {
+        const auto first = next;
+        next += std::min(kAclsPerRequest, items.end() - next);
+        const auto part =
+            nodes.ask_controller<Response>(Request{std::vector<Item>(first, next)}, 1);
+        if (!part) return part.error();
+        for (const auto& result : part->results) {
+            WALRUS_RETURN_IF_ERROR(check_is_final(result));
+            joined.results.push_back(result);
+        }
+    }
+    return joined;
 }
 
 AclMirror::Acls acls_in(const DescribeAclsResponse& response) {
@@ -94,11 +114,13 @@ Result<std::size_t> AclMirror::copy(bool is_after_cut_over) {
                 describe_acl(acl)));
         return copied;
     }
-    const auto created = target_.ask_controller<CreateAclsResponse>(request, 1);
+    // An allow ACL must not take effect before the deny ACLs that restrict it.
+    std::ranges::reverse(request.creations);  // Their descriptions begin with "allow" or "deny".
+    const auto created =
+        change_acls_in_parts<CreateAclsRequest, CreateAclsResponse>(target_, request.creations);
     if (!created) return created.error();
     for (std::size_t i = 0; i < std::min(created->results.size(), request.creations.size()); ++i) {
         const AclCreationResult& result = created->results[i];
-        WALRUS_RETURN_IF_ERROR(check_is_final(result));
         if (result.error == ErrorCode::kNone)
             ++copied;
         else
@@ -130,10 +152,9 @@ Status AclMirror::remove_surplus(const Acls& wanted, const Acls& existing) {
             only_in_target.size(), only_in_target.front()));
     if (request.filters.empty()) return {};
     // The next copy() warns about an ACL whose deletion was rejected.
-    const auto deleted = target_.ask_controller<DeleteAclsResponse>(request, 1);
+    const auto deleted =
+        change_acls_in_parts<DeleteAclsRequest, DeleteAclsResponse>(target_, request.filters);
     if (!deleted) return deleted.error();
-    for (const AclDeletionResult& result : deleted->results)
-        WALRUS_RETURN_IF_ERROR(check_is_final(result));
     return {};
 }
 
