@@ -1,7 +1,7 @@
 // Broker: topics as the servers of both protocols see them; cluster_broker.h is behind it.
 //
 // A topic has one or more partitions, each a sequence of records.  What is stored are Kafka's
-// record batches (records/record_batch.h), as they came; a PUT of the text protocol is a batch of
+// record batches (records/record_batch.h); a PUT of the text protocol is a batch of
 // one record, with the payload as its value.
 //
 // Everything here is called on the loop and calls back on the loop, once for each call; the
@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -120,6 +121,9 @@ public:
     virtual ~PartitionView() = default;
 
     virtual PartitionInfo info() const = 0;
+    // Returns the part of info() that a Metadata response needs: the leader, its epochs and the
+    // lists of replicas.
+    virtual PartitionInfo replica_info() const = 0;
     virtual bool is_led_here() const = 0;
     virtual Assignment assignment() const = 0;
     // Deletes the records before `offset`, which must not exceed the high watermark.
@@ -178,6 +182,14 @@ public:
     // Durable when answered.  kTooLarge.  kTimeout: the edit was applied once, or not at all.
     using Edit = std::function<Result<std::string>(std::string_view)>;
     virtual void write(std::string name, Edit edit, StatusCallback done) = 0;
+    // Does the same for several texts in one command.  `edit` returns them by name, and must
+    // include `guard`.  It runs again if that text has changed meanwhile.
+    using Texts = std::map<std::string, std::string>;
+    virtual void write_all(std::string guard, std::function<Result<Texts>()> edit,
+                           StatusCallback done) = 0;
+    // Returns a number that changes whenever the text is written, or 0 if there is no such text.
+    virtual std::uint64_t version(std::string_view name) const = 0;
+    virtual std::uint32_t cluster_version() const = 0;
     // Waits until this broker has applied every metadata command that was committed before the
     // call.  kTimeout: no controller has responded.
     virtual void read_barrier(StatusCallback done) = 0;
@@ -213,6 +225,8 @@ public:
     // Returns the transactional id that has this producer id, or "".
     virtual std::string transactional_id(const PartitionRoute& route, std::int64_t producer) = 0;
     virtual bool knows_controller(const PartitionRoute& route) = 0;
+    // Returns null unless another broker leads the partition and is reachable.
+    virtual std::shared_ptr<const CurrentLeader> other_leader(const PartitionRoute& route) = 0;
 };
 
 class Broker {

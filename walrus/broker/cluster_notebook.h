@@ -34,25 +34,45 @@ public:
         return found;
     }
 
+    std::uint64_t version(std::string_view name) const override {
+        return core_.member == nullptr ? 0 : core_.state().note(name).version;
+    }
+    std::uint32_t cluster_version() const override {
+        return core_.member == nullptr ? 0 : core_.state().cluster_version();
+    }
+
     void write(std::string name, Edit edit, StatusCallback done) override {
-        auto make = [this, name, edit = std::move(edit)]() -> Result<cluster::CommandBody> {
-            const cluster::KeptNote& before = core_.state().note(name);
-            Result<std::string> text = edit(before.text);
+        auto edit_one = [this, name, edit = std::move(edit)]() -> Result<Texts> {
+            Result<std::string> text = edit(read(name));
             if (!text) return text.error();
-            if (text->size() > cluster::kMaxNoteBytes)
-                return Error{Errc::kTooLarge, name + ": the cluster keeps " +
-                                                  std::to_string(cluster::kMaxNoteBytes) +
-                                                  " bytes of it at most"};
-            return cluster::CommandBody(
-                cluster::SetNotes{{{name, *std::move(text), before.version}}});
+            return Texts{{name, *std::move(text)}};
+        };
+        write_all(std::move(name), std::move(edit_one), std::move(done));
+    }
+    void write_all(std::string guard, std::function<Result<Texts>()> edit,
+                   StatusCallback done) override {
+        auto make = [this, guard, edit = std::move(edit)]() -> Result<cluster::CommandBody> {
+            Result<Texts> texts = edit();
+            if (!texts) return texts.error();
+            WALRUS_ASSERT(texts->contains(guard));
+            cluster::SetNotes command;
+            for (auto& [name, text] : *texts) {
+                if (text.size() > cluster::kMaxNoteBytes)
+                    return Error{Errc::kTooLarge, name + ": the cluster keeps " +
+                                                      std::to_string(cluster::kMaxNoteBytes) +
+                                                      " bytes of it at most"};
+                command.notes.push_back({name, std::move(text)});
+                if (name == guard) command.notes.back().expect_version = version(name);
+            }
+            return cluster::CommandBody(std::move(command));
         };
         // A second edit of the first edit's result would report that there was nothing to delete,
         // or would undo a later change.
         proposer_.propose_at_most_once(
             std::move(make),
-            [name, done = std::move(done)](const Result<cluster::CommandResult>& result) {
+            [guard, done = std::move(done)](const Result<cluster::CommandResult>& result) {
                 if (!result) return done(result.error());
-                done(result->applied() ? Status() : command_error(name, result->outcome));
+                done(result->applied() ? Status() : command_error(guard, result->outcome));
             });
     }
     void read_barrier(StatusCallback done) override {

@@ -42,8 +42,9 @@ inline constexpr const char* kOpenTransactionsIndexedNote = "cluster/transaction
 // Written by each node that begins to coordinate transactions; its version fences the one before.
 inline constexpr const char* kTransactionReignNote = "cluster/transactions";
 
-// Users, rules and limits (node/access/book.h).
+// Users, ACLs and quotas (spec/access.md).
 inline constexpr const char* kAccessNote = "cluster/access";
+inline constexpr const char* kAccessPageNotes = "cluster/access/";
 
 // What a node advertises at its further listeners: a line "NAME HOST:PORT" for each.
 inline std::string listeners_note(std::int32_t node) {

@@ -110,7 +110,7 @@ private:
                           platform_.memory_limits(),
                           config_.read_cache_bytes,
                           !config_.object_store.empty()};
-    Guard guard_{loop_};
+    Guard guard_{loop_, &platform_.clock()};
     Random& random_ = platform_.random();
     oauth::TokenVerifier tokens_{platform_.disk(), platform_.clock()};
     std::vector<kafka::Listener> listeners_;  // Their doors are the last.
@@ -408,7 +408,7 @@ StorageParts NodeServer::storage_parts() {
         if (kafka_ != nullptr) kafka_->groups().forget_members();
     };
     // The other loops see changed ACLs, users and quotas only after the main loop has read them.
-    if (other_loops > 0) parts.metadata_applied = [this] { guard_.catch_up(); };
+    parts.metadata_applied = [this] { guard_.catch_up(); };
     parts.failed = events_.failed;
     parts.only_checks = only_checks_;
     return parts;
@@ -422,7 +422,7 @@ Status NodeServer::open_storage() {
 }
 
 void NodeServer::serve() {
-    guard_.follow(storage_->broker().notebook());
+    guard_.follow(*storage_->broker().notebook());
     expiry_.emplace(storage_->broker(), loop_, config_.retention_check_interval_ms);
     HandlerParts used{&storage_->broker(), &storage_->broker(), &loop_};
     platform_.tuning().handlers(used);

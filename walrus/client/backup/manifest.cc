@@ -9,7 +9,7 @@
 
 #include "walrus/base/crc32c.h"
 #include "walrus/base/text.h"
-#include "walrus/base/wire.h"
+#include "walrus/protocol/access_book.h"
 #include "walrus/protocol/base64.h"
 #include "walrus/protocol/utf8.h"
 
@@ -28,7 +28,6 @@ constexpr std::string_view kRecordsName = "records-";
 constexpr std::int64_t kMaxOffset = std::int64_t{1} << 61;
 // A valid manifest nests seven levels.  Copying a JSON value recurses once per level.
 constexpr int kMaxJsonDepth = 32;
-constexpr char kAccessVersion = 1;
 
 // --- writing ---
 
@@ -330,13 +329,8 @@ bool is_compacted(const Topic& topic) {
 }
 
 bool has_acls(const Manifest& manifest) {
-    if (manifest.access.empty()) return false;
-    if (manifest.access.front() != kAccessVersion) return true;
-    wire::Reader reader(as_bytes(manifest.access).subspan(1));
-    std::map<std::string, std::map<std::string, std::string>> credentials;
-    std::uint32_t acl_count = 0;
-    reader(credentials, acl_count);
-    return !reader.ok() || acl_count > 0;
+    const auto book = protocol::AccessBook::decode(manifest.access);
+    return !book || !book->acls.empty();
 }
 
 std::string encode(const Manifest& manifest) {

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <memory>
 #include <sstream>
+#include <tuple>
 
 #include "walrus/client/cli/acl_enforcement.h"
 #include "walrus/client/cli/cluster/cluster_request.h"
@@ -152,6 +153,11 @@ ExitCode list_acls(const Context& context) {
     for (const AclResource& on : answer->resources)
         for (const AclEntry& entry : on.acls)
             acls.push_back({on.type, on.name, on.pattern_type, entry});
+    std::ranges::sort(acls, {}, [](const AclCreation& acl) {
+        return std::tie(acl.entry.permission, acl.entry.principal, acl.entry.host,
+                        acl.entry.operation, acl.resource_type, acl.resource_name,
+                        acl.pattern_type);
+    });
     warn_if_not_enforced(context);
     return print_acls(context, acls);
 }

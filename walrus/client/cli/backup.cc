@@ -19,6 +19,7 @@
 #include "walrus/client/cli/shared_cursors.h"
 #include "walrus/client/cli/verbs.h"
 #include "walrus/env/posix_env.h"
+#include "walrus/protocol/access_book.h"
 
 namespace walrus::client {
 namespace {
@@ -96,6 +97,17 @@ Result<std::string> read_access(const Context& context) {
     // Whoever reads the secrets can try passwords against them.
     if (!answer->body.empty()) ::umask(S_IRWXG | S_IRWXO);
     return answer->body;
+}
+
+// Sends the deny ACLs first and the users last, so an interruption leaves no allow without its
+// deny.
+Status write_access(const Context& context, const std::string& bytes) {
+    constexpr std::size_t kAccessPartBytes = 64 << 10;
+    const auto book = protocol::AccessBook::decode(bytes);
+    if (!book) return book.error();
+    for (const std::string& part : book->encode_parts(kAccessPartBytes))
+        WALRUS_RETURN_IF_ERROR(access_status(context.post(kAccessPage, part)));
+    return {};
 }
 
 const char* users_text(const backup::Manifest& manifest) {
@@ -266,10 +278,7 @@ ExitCode restore_backup(const Context& context, const BackupArguments& arguments
             },
         .without_cursors = arguments.without_cursors,
         .check_access = check_access,
-        .add_access =
-            [&](const std::string& bytes) {
-                return access_status(context.post(kAccessPage, bytes));
-            },
+        .add_access = [&](const std::string& bytes) { return write_access(context, bytes); },
         .without_users = arguments.without_users,
         .retention = arguments.retention,
         .allows_incomplete = arguments.allows_incomplete,

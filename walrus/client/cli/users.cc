@@ -126,7 +126,8 @@ Result<std::map<std::string, Json>> kept_users(const Context& context) {
         for (const DescribedSecret& secret : each.secrets)
             user(each.name)["mechanisms"].push_back(secret.mechanism == 1 ? "SCRAM-SHA-256"
                                                                           : "SCRAM-SHA-512");
-    for (const auto& [name, quotas] : *limits) user(name)["limits"] = quotas;
+    for (const auto& [owner, quotas] : *limits)
+        if (owner.second.empty()) user(owner.first)["limits"] = quotas;
     return users;
 }
 

@@ -42,7 +42,7 @@ inline constexpr auto kEntryClasses = [] {
         {"share-", kShareGroups, kInShards | kUnlisted},
         {"configs/", kGroups, kInShards | kInCheckpoints},
         {"listeners/", kCluster, kInShards},
-        {"cluster/access", kCluster, kInShards | kInCheckpoints},
+        {"cluster/access", kCluster, kInCheckpoints},
         {"cluster/id", kCluster, kInShards | kInCheckpoints},
         {"cluster/origin", kCluster, kInShards | kInCheckpoints},
         {"cluster/decommission/", kCluster, kInShards},

@@ -80,7 +80,7 @@ std::optional<Rule> read_literally(std::string_view line) {
 
     Rule rule{.allows = words[0] == "allow", .operations = *operations, .is_super = is_super};
     rule.add_implied();
-    rule.set_principal(words[1]);
+    rule.who = words[1];
     if (has_host) rule.set_host(words[5]);
     if (words[3] == "cluster") rule.on = Resource::kCluster;
     if (words[3] == "cluster" || words[3] == "everything") return rule;
@@ -257,7 +257,7 @@ Result<ParsedLine> parse_fields(std::vector<AclField> fields) {
         rule.operations = *operations;
         rule.add_implied();
         for (const std::string& principal : *principals) {
-            rule.set_principal(principal);
+            rule.who = principal;
             for (const std::string& host : hosts) {
                 rule.set_host(host);
                 add_if_effective(rule, line);

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "walrus/node/access/caller.h"
+#include "walrus/node/access/test_notebook.h"
 #include "walrus/testing/manual_loop.h"
 
 namespace walrus::node {
@@ -138,10 +139,15 @@ TEST_F(AclFileTest, AHostMatchesInEverySpelling) {
         EXPECT_THAT(load(std::string("deny * write topic:payroll from ") + row.host), IsEmpty());
         EXPECT_FALSE(may_write_from(row.inside));
         EXPECT_TRUE(may_write_from(row.outside));
-        const Acl stored{false, "*", row.host, Acl::kAllOperations, 2, "payroll"};
-        guard_.set_rules(Rules::parse("", "allow * all everything").value()->with({stored.rule()}));
-        EXPECT_FALSE(may_write_from(row.inside));
-        EXPECT_TRUE(may_write_from(row.outside));
+        StoredAccess stored;
+        stored.guard.set_rules(Rules::parse("", "allow * all everything").value());
+        ASSERT_TRUE(stored.commit({{{false, "*", row.host, Acl::kAllOperations, 2, "payroll"}}}));
+        const auto may_write = [&](const std::string& host) {
+            return Caller(stored.guard, host + ":1")
+                .may(Operation::kWrite, Resource::kTopic, "payroll");
+        };
+        EXPECT_FALSE(may_write(row.inside));
+        EXPECT_TRUE(may_write(row.outside));
     }
 }
 

@@ -7,61 +7,74 @@
 
 #include "walrus/base/log.h"
 #include "walrus/broker/notes.h"
-#include "walrus/net/tls/distinguished_name.h"
+#include "walrus/node/access/access_store.h"
 
 namespace walrus::node {
 
-void Guard::set_rules(std::shared_ptr<const Rules> rules) {
-    view_.rules = file_rules_ = std::move(rules);
-    if (view_.rules != nullptr) view_.rules = view_.rules->with(stored_rules_);
+struct Guard::FileAcls {
+    AclIndex acls;
+    std::set<std::string> super_users;  // By principal_key().
+    bool allows_without_acl = false;
+};
+
+Guard::Guard(net::Loop& loop, Clock* clock) : loop_(loop), clock_(clock) {
+    view_.stored = std::make_shared<AccessState>();
     publish();
 }
 
-void Guard::set_file_users(std::set<std::string> users) {
-    file_users_ = std::move(users);
-    index_book();
+Guard::Guard(net::Loop& loop, const Guard& main)
+    : loop_(loop), clock_(main.clock_), shared_(main.shared_), is_follower_(true) {
+    catch_up();
 }
 
-void Guard::index_book() {
-    shadowed_users_.clear();
-    for (const auto& [user, secrets] : view_.book->secrets)
-        if (file_users_.contains(user)) shadowed_users_.push_back(user);
-    stored_rules_.clear();
-    stored_acl_problems_.clear();
-    for (const Acl& acl : view_.book->acls) {
-        std::string problem = stored_rules_.emplace_back(acl.rule()).why_ineffective();
-        if (!problem.empty()) stored_acl_problems_.push_back(std::move(problem));
+Guard::~Guard() {
+    if (load_timer_ != 0) loop_.cancel(load_timer_);
+}
+
+void Guard::set_rules(std::shared_ptr<const Rules> rules) {
+    file_rules_ = std::move(rules);
+    view_.file = nullptr;
+    if (file_rules_ == nullptr) return publish();
+    const auto file = std::make_shared<FileAcls>();
+    file->allows_without_acl = file_rules_->allows_without_acl();
+    for (const Rule& rule : file_rules_->all()) {
+        if (rule.is_super)
+            file->super_users.insert(principal_key(rule.who));
+        else
+            file->acls.add(rule);
     }
-    view_.quota_names.clear();
-    for (const auto& [name, quotas] : view_.book->limits)
-        if (const auto key = net::distinguished_name_key(name))
-            view_.quota_names.emplace(*key, name);
-    set_rules(file_rules_);
+    view_.file = file;
+    publish();
 }
 
-std::string Guard::quota_name(const std::string& principal) const {
-    if (view_.quota_names.empty() || view_.book->limits.contains(principal)) return principal;
-    const auto found = view_.quota_names.find(net::distinguished_name_key(principal).value_or(""));
-    return found == view_.quota_names.end() ? principal : found->second;
+std::vector<std::string> Guard::shadowed_users() const {
+    std::vector<std::string> users;
+    for (const std::string& user : file_users_)
+        if (view_.stored->users.find(user) != nullptr) users.push_back(user);
+    return users;
 }
 
 void Guard::publish() {
-    view_.is_ready = knows_book_ || (file_rules_ == nullptr && !has_logins_);
+    view_.is_ready = knows_stored_ || (file_rules_ == nullptr && !has_logins_);
+    view_.has_quotas = !view_.stored->quotas.empty();
     const std::scoped_lock lock(shared_->mutex);
     shared_->view = view_;
-    ++shared_->version;
+    version_ = ++shared_->version;
 }
 
-void Guard::follow(const broker::Notebook* notebook) {
-    notebook_ = notebook;
+void Guard::follow(broker::Notebook& notebook) {
+    notebook_ = &notebook;
+    store_ = std::make_unique<AccessStore>(notebook);
     catch_up();
 }
 
 bool Guard::catch_up() {
+    constexpr std::size_t kPagesPerSlice = 32;
     if (!is_follower_) {
-        const bool knows_book = read_book();
-        if (std::exchange(knows_book_, knows_book) != knows_book) publish();
+        if (edition_ != 0 || load_timer_ == 0)
+            read_stored(edition_ == 0 ? kPagesPerSlice : SIZE_MAX);
     } else if (version_ != shared_->version) {
+        const View outdated = std::move(view_);  // It is freed without the lock.
         const std::scoped_lock lock(shared_->mutex);
         view_ = shared_->view;
         version_ = shared_->version;
@@ -69,25 +82,51 @@ bool Guard::catch_up() {
     return view_.is_ready;
 }
 
-bool Guard::read_book() {
-    if (notebook_ == nullptr) return true;
+Status Guard::catch_up_fully() {
+    read_stored(SIZE_MAX);
+    if (knows_stored_) return {};
+    return Error{Errc::kClosed,
+                 "this broker has not read the stored users, ACLs and quotas yet; try again"};
+}
+
+void Guard::read_stored(std::size_t max_pages) {
+    if (notebook_ == nullptr) return;
     const std::uint64_t edition = notebook_->edition();
-    if (edition == 0) return false;
-    if (edition == edition_) return true;
-    if (const std::string_view bytes = notebook_->read(broker::kAccessNote); bytes != book_bytes_) {
-        auto book = AccessBook::decode(bytes);
-        if (!book) {
-            if (is_report_due("book"))
-                log(LogLevel::kError, fmt::format("cannot read the cluster's security metadata: {}",
-                                                  book.error().message));
-            return false;
-        }
-        book_bytes_ = bytes;
-        view_.book = std::make_shared<AccessBook>(*std::move(book));
-        index_book();
-    }
-    edition_ = edition;
-    return true;
+    if (edition != 0 && edition == edition_ && knows_stored_) return;
+    const Result<std::size_t> pages = edition == 0 ? std::size_t{0} : store_->refresh(max_pages);
+    if (!pages && is_report_due("security metadata"))
+        log(LogLevel::kError,
+            fmt::format("cannot read the cluster's security metadata: {}", pages.error().message));
+    const bool has_progress = pages && *pages > 0;
+    const bool knows = edition != 0 && pages && store_->is_complete();
+    if (knows) edition_ = edition;
+    if (knows && has_progress) view_.stored = std::make_shared<AccessState>(store_->state());
+    if (std::exchange(knows_stored_, knows) != knows || (knows && has_progress)) publish();
+    if (knows || !has_progress) return;
+    load_timer_ = loop_.after_ms(1, [this] {
+        load_timer_ = 0;
+        catch_up();
+    });
+}
+
+void Guard::change(std::function<Result<AccessChange>(const AccessState&)> edit,
+                   broker::StatusCallback done) {
+    auto plan = [this, edit = std::move(edit)]() -> Result<broker::Notebook::Texts> {
+        WALRUS_RETURN_IF_ERROR(catch_up_fully());
+        const Result<AccessChange> wanted = edit(store_->state());
+        if (!wanted) return wanted.error();
+        return store_->plan(*wanted);
+    };
+    notebook_->write_all(
+        broker::kAccessNote, std::move(plan), [done = std::move(done)](const Status& status) {
+            if (status || status.error().code != Errc::kTooLarge ||
+                !status.error().message.starts_with("raft"))
+                return done(status);
+            done(Error{Errc::kTooLarge,
+                       fmt::format("the change of users, ACLs or quotas is too large ({}); change "
+                                   "fewer of them in one request, or raise wal_file_bytes",
+                                   status.error().message)});
+        });
 }
 
 void Guard::refused(const std::string& message) {
@@ -100,17 +139,12 @@ bool Guard::is_report_due(const std::string& subject) {
     return shared_->reports.is_due(subject, loop_.now_ms());
 }
 
-Guard::Usage& Guard::usage(const std::string& user) {
-    const std::scoped_lock lock(shared_->mutex);
-    return shared_->usage[user];
-}
-
 Caller::Caller(Guard& guard, std::string_view peer)
     : guard_(guard), host_(peer.substr(0, peer.rfind(':'))), address_(parse_ip_address(host_)) {}
 
 void Caller::set_name(std::string name) {
     name_ = std::move(name);
-    seen_.reset();
+    seen_version_ = 0;
 }
 
 bool Caller::map_subject(const std::string& subject) {
@@ -127,33 +161,45 @@ bool Caller::map_subject(const std::string& subject) {
     return is_mapped_;
 }
 
-const std::vector<const Rule*>& Caller::concerning() const {
-    if (seen_ == guard_.rules()) return mine_;
-    seen_ = guard_.rules();
-    mine_.clear();
-    const auto subject_key = net::distinguished_name_key(name_);
-    const auto has_address = [&](const AddressRange& range) {
-        return address_ && range.contains(*address_);
-    };
-    for (const Rule& rule : seen_->all()) {
-        const bool is_his = rule.who == "*" || rule.who == name_ ||
-                            (subject_key && rule.subject_key == subject_key);
-        if (is_his && rule.is_super) return mine_ = {&rule};
-        if (is_his && (rule.host.empty() || std::ranges::any_of(rule.addresses, has_address)))
-            mine_.push_back(&rule);
+bool Caller::is_unrestricted() const {
+    const Guard::View& view = guard_.view_;
+    if (view.file == nullptr) return true;
+    if (std::exchange(seen_version_, guard_.version()) == guard_.version()) return is_super_;
+    acls_.clear();
+    is_super_ = false;
+    for (const std::string& key : {principal_key(name_), principal_key("*")}) {
+        is_super_ = is_super_ || view.file->super_users.contains(key);
+        for (const AclIndex* const index : {&view.file->acls, &view.stored->acls})
+            if (const AclSet& acls = index->of_principal(key); !acls.empty())
+                acls_.push_back(&acls);
     }
-    return mine_;
+    return is_super_;
+}
+
+Caller::Verdict Caller::verdict(Operation operation, Resource resource,
+                                std::string_view name) const {
+    Verdict found = Verdict::kNoAcl;
+    const auto denies = [&](const IndexedAcl& each) {
+        if (each.applies_to(operation, address_))
+            found = each.acl.allows ? Verdict::kAllowed : Verdict::kDenied;
+        return found == Verdict::kDenied;
+    };
+    for (const AclSet* const acls : acls_)
+        if (any_matching(*acls, resource, name, std::cref(denies))) break;
+    return found;
+}
+
+bool Caller::is_unprotected(Resource resource, std::string_view name) const {
+    const Guard::View& view = guard_.view_;
+    const auto exists = [](const IndexedAcl&) { return true; };
+    return view.file->allows_without_acl &&
+           !any_matching(view.file->acls.all(), resource, name, exists) &&
+           !any_matching(view.stored->acls.all(), resource, name, exists);
 }
 
 bool Caller::may(Operation operation, Resource resource, std::string_view name) const {
-    if (guard_.rules() == nullptr) return true;
-    bool is_allowed = false;
-    for (const Rule* rule : concerning()) {
-        if (!rule->is_about(operation, resource, name)) continue;
-        if (!rule->allows) return false;
-        is_allowed = true;
-    }
-    return is_allowed || guard_.rules()->is_unprotected(resource, name);
+    return is_unrestricted() || verdict(operation, resource, name) == Verdict::kAllowed ||
+           is_unprotected(resource, name);
 }
 
 bool Caller::asks(Operation operation, Resource resource, std::string_view name) const {
@@ -165,19 +211,25 @@ bool Caller::asks(Operation operation, Resource resource, std::string_view name)
 }
 
 bool Caller::may_through_cluster(Operation operation, std::string_view topic) const {
-    if (guard_.rules() == nullptr) return true;
-    return may(operation, Resource::kCluster) &&
-           std::ranges::none_of(concerning(), [&](const Rule* rule) {
-               return !rule->allows && rule->is_about(operation, Resource::kTopic, topic);
-           });
+    return is_unrestricted() || (may(operation, Resource::kCluster) &&
+                                 verdict(operation, Resource::kTopic, topic) != Verdict::kDenied);
 }
 
 // Of what a rule allows he may do all or nothing, unless another one denies a part of it.
 bool Caller::may_somewhere(Operation operation, Resource resource) const {
-    if (guard_.rules() == nullptr || guard_.rules()->is_unprotected(resource, "")) return true;
-    return std::ranges::any_of(concerning(), [&](const Rule* rule) {
-        return rule->allows && rule->is_about(operation, resource, rule->name) &&
-               may(operation, resource, rule->name);
+    if (is_unrestricted() || is_unprotected(resource, "")) return true;
+    const auto type = static_cast<std::uint8_t>(resource);
+    return std::ranges::any_of(acls_, [&](const AclSet* acls) {
+        bool is_allowed = false;
+        acls->scan([&](const IndexedAcl& each) { return each.acl.resource < type; },
+                   [&](const IndexedAcl& each) {
+                       if (each.acl.resource != type) return false;
+                       const auto name = std::get<std::string_view>(pattern_of(each.acl));
+                       is_allowed = each.acl.allows && each.applies_to(operation, address_) &&
+                                    verdict(operation, resource, name) == Verdict::kAllowed;
+                       return !is_allowed;
+                   });
+        return is_allowed;
     });
 }
 

@@ -15,31 +15,32 @@
 #include "walrus/broker/broker.h"
 #include "walrus/net/loop.h"
 #include "walrus/net/seldom.h"
-#include "walrus/node/access/book.h"
 #include "walrus/node/access/principal_mapper.h"
+#include "walrus/node/access/quota_usage.h"
 #include "walrus/node/access/rules.h"
 
 namespace walrus::node {
+
+class AccessStore;
+struct AccessChange;
+struct AccessState;
+struct IndexedAcl;
+template <class T>
+class PersistentSet;
 
 // Each event loop has its own Guard, which must outlive its callers.  The main loop's Guard takes
 // all changes and publishes them.  The others follow it, and share its quotas and counters.
 class Guard {
 public:
-    explicit Guard(net::Loop& loop) : loop_(loop) { publish(); }
+    // `clock` measures the time of requests.  Without it, request_percentage has no effect.
+    explicit Guard(net::Loop& loop, Clock* clock = nullptr);
     // Creates a Guard that follows `main`.  It serves only Caller, Pace and Admission.
-    Guard(net::Loop& loop, const Guard& main)
-        : loop_(loop), shared_(main.shared_), is_follower_(true) {
-        catch_up();
-    }
+    Guard(net::Loop& loop, const Guard& main);
+    ~Guard();
 
     // From now on, also for who is there already.  Null: everybody may do everything.
     void set_rules(std::shared_ptr<const Rules> rules);
     const std::shared_ptr<const Rules>& file_rules() const { return file_rules_; }
-    // Those and the book's.
-    const std::shared_ptr<const Rules>& rules() const { return view_.rules; }
-
-    // Returns why each stored ACL that can never match is ineffective.
-    const std::vector<std::string>& stored_acl_problems() const { return stored_acl_problems_; }
 
     // Applies to open connections, too.  Null keeps certificate subjects as they are.
     void set_mapper(std::shared_ptr<const PrincipalMapper> mapper) {
@@ -49,10 +50,10 @@ public:
     const std::shared_ptr<const PrincipalMapper>& mapper() const { return view_.mapper; }
 
     // The users of the credentials file, whose passwords cannot be changed through the Kafka API.
-    void set_file_users(std::set<std::string> users);
+    void set_file_users(std::set<std::string> users) { file_users_ = std::move(users); }
     const std::set<std::string>& file_users() const { return file_users_; }
     // Returns the users of the credentials file that also have a password stored in the cluster.
-    const std::vector<std::string>& shadowed_users() const { return shadowed_users_; }
+    std::vector<std::string> shadowed_users() const;
 
     // Counts a denied request and logs `message`, at most once a minute.
     void refused(const std::string& message);
@@ -60,76 +61,74 @@ public:
     void count_throttled_response() { ++shared_->throttled_responses; }
     std::uint64_t throttled_responses() const { return shared_->throttled_responses; }
 
-    // Where the book is.  It outlives the callers.
-    void follow(const broker::Notebook* notebook);
+    // Reads the stored users, ACLs and quotas from `notebook`, which must outlive all later calls.
+    void follow(broker::Notebook& notebook);
     void set_has_logins(bool has) {
         has_logins_ = has;
         publish();
     }
-    // Reads the book if it has changed.  False: it is not known yet, and it matters.
+    // Reads the changes of the stored users, ACLs and quotas.  Returns false if they are not known
+    // yet, and clients have to wait for them.  After a start, they are loaded in slices.
     bool catch_up();
-    const std::shared_ptr<const AccessBook>& book() const { return view_.book; }
+    // Like catch_up(), but loads all remaining slices.  Fails with kClosed if that is impossible.
+    Status catch_up_fully();
+    const std::shared_ptr<const AccessState>& stored() const { return view_.stored; }
+    bool has_quotas() const { return view_.has_quotas; }
+    // Pointers into stored() stay valid until this number changes.  It is never 0.
+    std::uint64_t version() const { return version_; }
+    // Returns null before follow(), and on the other loops.
+    const AccessStore* store() const { return store_.get(); }
+    // Commits the change that `edit` derives from the current state, as Notebook::write() does.
+    void change(std::function<Result<AccessChange>(const AccessState&)> edit,
+                broker::StatusCallback done);
 
-    // For pace.h.
-    struct Debt {
-        std::uint64_t rate = 0;
-        double paid_at_ms = 0;
-    };
-    struct Usage {
-        std::mutex mutex;                // It guards the other fields.
-        std::array<Debt, 3> debts = {};  // By Limit.
-        std::uint64_t connections = 0;
-    };
-    Usage& usage(const std::string& user);
-    // Returns the name under which the quotas of `principal` are stored.  The two differ if they
-    // are different spellings of one certificate subject.
-    std::string quota_name(const std::string& principal) const;
+    QuotaUsageTable& usage() const { return shared_->usage; }
     net::Loop& loop() const { return loop_; }
+    Clock* clock() const { return clock_; }
 
 private:
+    friend class Caller;
+    struct FileAcls;
+
     // What a Guard needs for checking requests.
     struct View {
-        std::shared_ptr<const Rules> rules = {};
-        std::shared_ptr<const AccessBook> book = std::make_shared<AccessBook>();
+        std::shared_ptr<const FileAcls> file = {};  // It is null if authorization is off.
+        std::shared_ptr<const AccessState> stored = {};
         std::shared_ptr<const PrincipalMapper> mapper = {};
-        std::map<std::string, std::string> quota_names = {};  // By distinguished_name_key().
-        bool is_ready = true;                                 // The result of catch_up().
+        bool has_quotas = false;
+        bool is_ready = true;  // The result of catch_up().
     };
     struct Shared {
         std::atomic<std::uint64_t> version = 0;
         std::atomic<std::uint64_t> refusals = 0;
         std::atomic<std::uint64_t> throttled_responses = 0;
+        QuotaUsageTable usage;
         std::mutex mutex;  // It guards the rest.
         View view;
-        std::map<std::string, Usage> usage;  // Only authenticated names get an entry.
         net::Seldom reports;
     };
 
-    // Reads the stored users, ACLs and quotas if they have changed.  Returns false if they are
-    // unknown.
-    bool read_book();
-    // Rebuilds everything that is derived from the stored users, ACLs and quotas.
-    void index_book();
+    // Reads up to `max_pages` changed pages, and publishes the result once it is complete.
+    void read_stored(std::size_t max_pages);
     void publish();
     bool is_report_due(const std::string& subject);
 
     net::Loop& loop_;
+    Clock* const clock_;
     const std::shared_ptr<Shared> shared_ = std::make_shared<Shared>();
     const bool is_follower_ = false;
     View view_;
-    std::uint64_t version_ = 0;  // A follower has copied this version.
+    std::uint64_t version_ = 0;
 
     // Only the main loop's Guard uses the rest.
-    const broker::Notebook* notebook_ = nullptr;
-    std::uint64_t edition_ = 0;
-    std::string book_bytes_;
-    bool knows_book_ = true;
+    broker::Notebook* notebook_ = nullptr;
+    std::unique_ptr<AccessStore> store_;
+    std::uint64_t edition_ = 0;  // It is 0 until the first load is complete.
+    net::TimerId load_timer_ = 0;
+    bool knows_stored_ = true;
     bool has_logins_ = false;
     std::shared_ptr<const Rules> file_rules_;
-    std::vector<Rule> stored_rules_;
-    std::vector<std::string> stored_acl_problems_;
     std::set<std::string> file_users_;
-    std::vector<std::string> shadowed_users_;
 };
 
 class Caller {
@@ -148,7 +147,6 @@ public:
     }
     const std::string& name() const { return name_; }
 
-    const std::shared_ptr<const Rules>& rules() const { return guard_.rules(); }
     // For what is only shown if he may see it.
     bool may(Operation operation, Resource resource, std::string_view name = {}) const;
     // For what he asks for: a refusal is counted and told.
@@ -160,7 +158,13 @@ public:
     bool may_somewhere(Operation operation, Resource resource) const;
 
 private:
-    const std::vector<const Rule*>& concerning() const;
+    enum class Verdict : std::uint8_t { kNoAcl, kAllowed, kDenied };
+
+    // Returns true for a super user, or if authorization is off.  Otherwise it updates `acls_`.
+    bool is_unrestricted() const;
+    Verdict verdict(Operation operation, Resource resource, std::string_view name) const;
+    // Returns true if every client may use the resource, because no ACL matches it.
+    bool is_unprotected(Resource resource, std::string_view name) const;
     bool map_subject(const std::string& subject);
 
     Guard& guard_;
@@ -169,9 +173,10 @@ private:
     std::string name_{kAnonymous};
     bool is_mapped_ = false;
     std::shared_ptr<const PrincipalMapper> mapped_by_;
-    // Of the rules that were looked at last, those about him.
-    mutable std::shared_ptr<const Rules> seen_;
-    mutable std::vector<const Rule*> mine_;
+    // The ACLs of this principal and of "*", as of one version of the Guard.
+    mutable std::uint64_t seen_version_ = 0;
+    mutable std::vector<const PersistentSet<IndexedAcl>*> acls_;
+    mutable bool is_super_ = false;
 };
 
 }  // namespace walrus::node

@@ -4,34 +4,78 @@
 
 #include <algorithm>
 
+#include "walrus/node/access/access_state.h"
+
 namespace walrus::node {
 namespace {
 
 constexpr std::uint64_t kLookAgainMs = 20;
 constexpr std::uint64_t kSecondMs = 1'000;
+// As in Kafka, the time of a request counts for this long at most.
+constexpr std::uint64_t kRequestTimeWindowMs = 11'000;
+constexpr double kNsPerPercent = 1e7;
+
+constexpr std::size_t slot_of(Limit which) {
+    return static_cast<std::size_t>(which);
+}
 
 }  // namespace
 
 Pace::~Pace() {
     guard_.loop().cancel(timer_);
+    charge_time();
     leave();
 }
 
 // What he owes stays: else a new connection would be a way around it.
 void Pace::leave() {
-    if (usage_ == nullptr) return;
-    const std::scoped_lock lock(usage_->mutex);
-    --usage_->connections;
-    usage_ = nullptr;
+    const std::shared_ptr<QuotaUsage> usage = std::exchange(counted_in_, nullptr);
+    if (usage == nullptr) return;
+    const std::scoped_lock lock(usage->mutex);
+    --usage->connections;
+}
+
+void Pace::resolve() {
+    if (counted_in_ == nullptr || resolved_version_ == guard_.version()) return;
+    resolved_version_ = guard_.version();
+    const auto entries = guard_.stored()->quotas_for(user_, client_id_);
+    const auto first_with = [&](std::string_view name) -> Applied {
+        for (const StoredQuota* const entry : entries)
+            if (const auto found = entry->values.find(std::string(name));
+                found != entry->values.end() && found->second > 0)
+                return {found->second, guard_.usage().find(entry->entity, user_, client_id_,
+                                                           guard_.loop().now_ms())};
+        return {};
+    };
+    const auto before = quotas_;
+    for (std::size_t i = 0; i < quotas_.size(); ++i) {
+        quotas_[i] = first_with(protocol::kLimitNames[i]);
+        if (i < charged_.size() && quotas_[i] != before[i]) charged_[i] = {};
+    }
+    const Applied& time = quotas_[slot_of(Limit::kRequestTime)];
+    const Applied& mutations = quotas_[slot_of(Limit::kMutations)];
+    if (time == before[slot_of(Limit::kRequestTime)] &&
+        mutations == before[slot_of(Limit::kMutations)])
+        return;
+    meter_ = nullptr;
+    if (time.usage != nullptr || mutations.usage != nullptr)
+        meter_ = std::make_shared<RequestMeter>(time.usage != nullptr ? guard_.clock() : nullptr,
+                                                mutations.usage, mutations.value);
+}
+
+double Pace::quota(Limit which) {
+    resolve();
+    return quotas_[slot_of(which)].value;
 }
 
 bool Pace::may_take(Kind kind) {
     std::uint64_t wait = guard_.catch_up() ? 0 : kLookAgainMs;
-    if (usage_ != nullptr && !guard_.book()->limits.empty()) {
-        const std::scoped_lock lock(usage_->mutex);
-        wait = std::max(wait, wait_ms(usage_->debts, Limit::kRequests));
+    if (guard_.has_quotas()) {
+        resolve();
+        wait =
+            std::max({wait, shared_wait_ms(Limit::kRequests), shared_wait_ms(Limit::kRequestTime)});
         const Limit bytes = kind == Kind::kWrites ? Limit::kProduced : Limit::kConsumed;
-        if (kind != Kind::kOther) wait = std::max(wait, wait_ms(usage_->debts, bytes));
+        if (kind != Kind::kOther) wait = std::max(wait, shared_wait_ms(bytes));
     }
     return !hold_for(wait);
 }
@@ -51,16 +95,17 @@ bool Pace::hold_for(std::uint64_t delay_ms) {
     return true;
 }
 
-std::uint64_t Pace::throttle_ms() const {
-    if (guard_.book()->limits.empty()) return 0;
-    return std::max({wait_ms(charged_, Limit::kProduced), fetch_wait_ms(charged_),
-                     wait_ms(charged_, Limit::kRequests)});
+std::uint64_t Pace::throttle_ms() {
+    if (!guard_.has_quotas()) return 0;
+    resolve();
+    return std::max({own_wait_ms(Limit::kProduced), less_head_start(own_wait_ms(Limit::kConsumed)),
+                     own_wait_ms(Limit::kRequests), own_wait_ms(Limit::kRequestTime),
+                     meter_ == nullptr ? 0 : meter_->throttle_ms(guard_.loop().now_ms())});
 }
 
-bool Pace::may_fetch() const {
-    if (usage_ == nullptr) return true;
-    const std::scoped_lock lock(usage_->mutex);
-    return fetch_wait_ms(usage_->debts) == 0;
+bool Pace::may_fetch() {
+    resolve();
+    return less_head_start(shared_wait_ms(Limit::kConsumed)) == 0;
 }
 
 void Pace::end_fetch(bool was_withheld) {
@@ -70,59 +115,80 @@ void Pace::end_fetch(bool was_withheld) {
 
 // Each empty response lets a connection return a little before its competitors, so they take turns.
 // The head start grows by 50 ms at first, and is bounded however many connections there are.
-std::uint64_t Pace::fetch_wait_ms(const Debts& debts) const {
+std::uint64_t Pace::less_head_start(std::uint64_t wait_ms) const {
     constexpr std::uint64_t kMaxHeadStartMs = 5'000;
     constexpr std::uint64_t kFetchesForHalf = 100;
-    const std::uint64_t wait = wait_ms(debts, Limit::kConsumed);
-    return wait - std::min(wait, kMaxHeadStartMs * withheld_fetches_ /
-                                     (withheld_fetches_ + kFetchesForHalf));
+    return wait_ms - std::min(wait_ms, kMaxHeadStartMs * withheld_fetches_ /
+                                           (withheld_fetches_ + kFetchesForHalf));
 }
 
-bool Pace::take(const std::string& user, Kind kind, std::uint64_t bytes) {
-    const bool is_new_user = usage_ == nullptr || user != user_;
-    if (is_new_user || named_in_ != guard_.book()) {
-        named_in_ = guard_.book();
-        quota_name_ = guard_.quota_name(user);
+bool Pace::take(const std::string& user, Kind kind, std::uint64_t bytes,
+                std::string_view client_id) {
+    const bool is_new_user = counted_in_ == nullptr || user != user_;
+    if (is_new_user || client_id != client_id_) {
+        charge_time();
+        user_ = user;
+        client_id_ = client_id;
+        resolved_version_ = 0;
     }
     if (is_new_user) {
         leave();
-        user_ = user;
-        Guard::Usage& usage = guard_.usage(user);
-        const std::scoped_lock lock(usage.mutex);
-        const std::uint64_t most = quota(Limit::kConnections);
-        if (most != 0 && usage.connections >= most) {
+        const auto usage = guard_.usage().find({user}, user, {}, guard_.loop().now_ms());
+        counted_in_ = usage;
+        const auto max = static_cast<std::uint64_t>(quota(Limit::kConnections));
+        const std::scoped_lock lock(usage->mutex);
+        if (max != 0 && usage->connections >= max) {
+            counted_in_ = nullptr;
             guard_.refused(
                 fmt::format("closed a connection of principal '{}': its quota of {} connections is "
                             "reached; raise it with `walrus-cli quotas set`",
-                            user, most));
+                            user, max));
             return false;
         }
-        usage_ = &usage;
-        ++usage.connections;
+        ++usage->connections;
     }
     reads_ = kind == Kind::kReads;
     charge(Limit::kRequests, 1);
+    charge_time();
     if (kind == Kind::kWrites) charge(Limit::kProduced, bytes);
     return true;
 }
 
 void Pace::charge(Limit which, std::uint64_t amount) {
-    if (usage_ == nullptr || guard_.book()->limits.empty()) return;
-    const std::uint64_t rate = quota(which);
-    if (rate == 0) return;
-    const std::scoped_lock lock(usage_->mutex);
-    Guard::Debt& debt = usage_->debts[static_cast<std::size_t>(which)];
-    if (debt.rate != rate) debt = {.rate = rate};
-    debt.paid_at_ms = std::max(debt.paid_at_ms, static_cast<double>(guard_.loop().now_ms())) +
-                      static_cast<double>(amount * kSecondMs) / static_cast<double>(rate);
-    charged_[static_cast<std::size_t>(which)] = debt;
+    resolve();
+    const auto& [rate, usage] = quotas_[slot_of(which)];
+    if (usage == nullptr) return;
+    const std::scoped_lock lock(usage->mutex);
+    QuotaDebt& debt = usage->debts[slot_of(which)];
+    debt.add(static_cast<double>(amount), rate, guard_.loop().now_ms());
+    charged_[slot_of(which)] = debt;
 }
 
-std::uint64_t Pace::wait_ms(const Debts& debts, Limit which) const {
-    const Guard::Debt& debt = debts[static_cast<std::size_t>(which)];
-    if (debt.rate == 0 || debt.rate != quota(which)) return 0;
-    const auto paid_at_ms = static_cast<std::uint64_t>(debt.paid_at_ms);
-    return paid_at_ms - std::min(paid_at_ms, guard_.loop().now_ms() + kSecondMs);
+// As in Kafka, one delay is at most a second, so that a pause of the broker costs no client much.
+void Pace::charge_time() {
+    constexpr std::size_t kSlot = slot_of(Limit::kRequestTime);
+    const auto& [percentage, usage] = quotas_[kSlot];
+    if (usage == nullptr) return;
+    const std::uint64_t now_ms = guard_.loop().now_ms();
+    const std::scoped_lock lock(usage->mutex);
+    QuotaDebt& debt = usage->debts[kSlot];
+    debt.add(static_cast<double>(meter_->take_time_ns()) / kNsPerPercent, percentage, now_ms);
+    debt.paid_at_ms = std::min(debt.paid_at_ms, static_cast<double>(now_ms + kRequestTimeWindowMs));
+    charged_[kSlot] = {percentage,
+                       std::min(debt.paid_at_ms, static_cast<double>(now_ms + 2 * kSecondMs))};
+}
+
+std::uint64_t Pace::own_wait_ms(Limit which) const {
+    const QuotaDebt& debt = charged_[slot_of(which)];
+    return debt.rate == 0 ? 0 : debt.wait_ms(guard_.loop().now_ms(), kSecondMs);
+}
+
+std::uint64_t Pace::shared_wait_ms(Limit which) const {
+    const auto& [rate, usage] = quotas_[slot_of(which)];
+    if (usage == nullptr) return 0;
+    const std::scoped_lock lock(usage->mutex);
+    const QuotaDebt& debt = usage->debts[slot_of(which)];
+    return debt.rate == rate ? debt.wait_ms(guard_.loop().now_ms(), kSecondMs) : 0;
 }
 
 }  // namespace walrus::node

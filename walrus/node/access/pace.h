@@ -1,6 +1,6 @@
-// Pace: applies the quotas of a principal to one connection.
+// Pace: applies the quotas of a principal and a client id to one connection.
 //
-// All connections of a principal to this broker share the quotas.  A request is served and charged
+// The connections to this broker that match a quota share it.  A request is served and charged
 // afterwards, so the principal can go into debt.  One second's worth of a rate is free as a burst.
 // There are two ways to wait for the debt to be paid:
 //
@@ -15,6 +15,8 @@
 #include "walrus/node/access/caller.h"
 
 namespace walrus::node {
+
+using protocol::Limit;
 
 // On the loop.  `guard` outlives it.
 class Pace {
@@ -34,26 +36,41 @@ public:
     bool is_muted();
     // Returns the time until the debt is paid that existed when this connection was last charged.
     // Changing or removing a quota ends that time.
-    std::uint64_t throttle_ms() const;
+    std::uint64_t throttle_ms();
     // Returns true if the principal's consumer quota allows this connection to get records now.
-    bool may_fetch() const;
+    bool may_fetch();
     // Starts the throttle time of a Fetch response.  `was_withheld`: may_fetch() was false for it.
     void end_fetch(bool was_withheld);
-    // Returns the principal's quota, or 0 if there is none.
-    std::uint64_t quota(Limit which) const { return guard_.book()->limit(quota_name_, which); }
-    // A request of `user` is served.  False: he has too many connections, and this one has to end.
-    bool take(const std::string& user, Kind kind, std::uint64_t bytes);
+    // Returns the quota that applies to the last request, or 0 if there is none.
+    double quota(Limit which);
+    // Charges a request, and the time of the earlier ones.  Returns false if the user has too many
+    // connections, so that this one has to end.
+    bool take(const std::string& user, Kind kind, std::uint64_t bytes,
+              std::string_view client_id = {});
+    // Returns null unless request_percentage or controller_mutation_rate applies.
+    const std::shared_ptr<RequestMeter>& meter() const { return meter_; }
     void replied(std::uint64_t bytes) {
         if (reads_) charge(Limit::kConsumed, bytes);
     }
     void charge(Limit which, std::uint64_t amount);
 
 private:
-    using Debts = std::array<Guard::Debt, 3>;
+    struct Applied {
+        double value = 0;
+        std::shared_ptr<QuotaUsage> usage = {};  // It is null if there is no quota.
 
-    std::uint64_t wait_ms(const Debts& debts, Limit which) const;
-    // Returns the wait for the consumer quota, less this connection's head start.
-    std::uint64_t fetch_wait_ms(const Debts& debts) const;
+        bool operator==(const Applied&) const = default;
+    };
+
+    // Looks up the quotas again if they or the client have changed.
+    void resolve();
+    // Charges the time that the meter has measured.
+    void charge_time();
+    // Returns the wait for the debt that this connection saw last, and for the current debt.
+    std::uint64_t own_wait_ms(Limit which) const;
+    std::uint64_t shared_wait_ms(Limit which) const;
+    // Returns a wait for the consumer quota, less this connection's head start.
+    std::uint64_t less_head_start(std::uint64_t wait_ms) const;
     // Schedules `ask_again_` unless `delay_ms` is 0.  Returns true if the request has to wait.
     bool hold_for(std::uint64_t delay_ms);
     void leave();
@@ -61,11 +78,13 @@ private:
     Guard& guard_;
     const std::function<void()> ask_again_;
     std::string user_;
-    std::string quota_name_;                      // Guard::quota_name() of `user_`,
-    std::shared_ptr<const AccessBook> named_in_;  // as of this version of the quotas.
-    Debts charged_ = {};  // The principal's debts right after this connection's last charges.
-    Guard::Usage* usage_ = nullptr;  // Null: before his first request.
-    bool reads_ = false;             // The last one does.
+    std::string client_id_;
+    std::uint64_t resolved_version_ = 0;  // `quotas_` is of this version of the Guard.
+    std::array<Applied, protocol::kLimitNames.size()> quotas_ = {};  // By Limit.
+    std::array<QuotaDebt, kRateQuotas> charged_ = {};  // The debts right after our last charges.
+    std::shared_ptr<RequestMeter> meter_;
+    std::shared_ptr<QuotaUsage> counted_in_;  // It is null before the first request.
+    bool reads_ = false;                      // The last request reads records.
     net::TimerId timer_ = 0;
     std::uint64_t withheld_fetches_ = 0;  // Counts them since the last fetch that was served.
 };

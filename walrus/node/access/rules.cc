@@ -109,11 +109,6 @@ std::string resource_text(Resource resource, std::string_view name) {
     return (resource == Resource::kTopic ? "topic " : "group ") + std::string(name);
 }
 
-void Rule::set_principal(std::string principal) {
-    who = std::move(principal);
-    subject_key = net::distinguished_name_key(who);
-}
-
 void Rule::set_host(std::string_view text) {
     host = text == "*" ? "" : text;
     addresses.clear();
@@ -144,12 +139,6 @@ void Rule::add_implied() {
         if (allows && (operations & one) != 0) operations |= also;
 }
 
-std::shared_ptr<const Rules> Rules::with(const std::vector<Rule>& more) const {
-    const auto all = std::make_shared<Rules>(*this);
-    all->rules_.insert(all->rules_.end(), more.begin(), more.end());
-    return all;
-}
-
 Result<std::shared_ptr<const Rules>> Rules::with_settings(const std::string& super_users,
                                                           bool allows_without_acl) const {
     constexpr std::string_view kUserType = "User:";
@@ -166,7 +155,7 @@ Result<std::shared_ptr<const Rules>> Rules::with_settings(const std::string& sup
                                      "several with semicolons",
                                      entry)};
         Rule rule{.allows = true, .operations = *parse_operation("all"), .is_super = true};
-        rule.set_principal(entry.substr(kUserType.size()));
+        rule.who = entry.substr(kUserType.size());
         all->rules_.push_back(std::move(rule));
     }
     return std::shared_ptr<const Rules>(all);

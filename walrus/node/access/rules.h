@@ -13,6 +13,7 @@
 // host.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -44,6 +45,8 @@ std::string_view operation_name(Operation operation);  // "describe-configs"
 Result<std::uint32_t> parse_operation(std::string_view name);
 
 enum class Resource : std::uint8_t { kTopic = 2, kGroup = 3, kCluster = 4, kTransaction = 5 };
+inline constexpr std::array kResources = {Resource::kTopic, Resource::kGroup, Resource::kCluster,
+                                          Resource::kTransaction};
 // "topic orders", "the cluster"
 std::string resource_text(Resource resource, std::string_view name);
 
@@ -63,11 +66,9 @@ struct Rule {
     std::string host = {};            // "": any.
     bool is_super = false;  // As Kafka's super.users: above the rules, and not listed among them.
     bool is_listed = true;  // False for the literal reading of a line (see acl_file.cc).
-    std::optional<std::string> subject_key = {};  // Set if `who` is a distinguished name.
-    std::vector<AddressRange> addresses = {};     // What `host` stands for.
+    std::vector<AddressRange> addresses = {};  // What `host` stands for.
 
-    // Set `who` and `host` together with the fields that are derived from them.
-    void set_principal(std::string principal);
+    // Sets `host` and `addresses`.
     void set_host(std::string_view text);
     // Returns why no request can match this rule, or "" if one can.
     std::string why_ineffective() const;
@@ -90,8 +91,7 @@ public:
     const std::vector<Rule>& all() const { return rules_; }
     // Returns a message with file and line for each ACL that can never match as intended.
     const std::vector<std::string>& problems() const { return problems_; }
-    // These and more.
-    std::shared_ptr<const Rules> with(const std::vector<Rule>& more) const;
+    bool allows_without_acl() const { return allows_without_acl_; }
     // Returns these ACLs with Kafka's super.users and allow.everyone.if.no.acl.found.  Fails with
     // kInvalidArgument if a super user is not of the form User:NAME.
     Result<std::shared_ptr<const Rules>> with_settings(const std::string& super_users,

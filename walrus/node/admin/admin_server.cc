@@ -398,17 +398,16 @@ bool HttpServer::ask_rules(const AdminVisit& visit, HttpResponse& response) {
 
 void HttpServer::route_access() {
     const Ask read = [](const AdminSource& source, const AnswerPtr& answer) {
-        export_access(*source.broker->notebook(),
-                      [answer](auto bytes) { answer->set(written(std::move(bytes))); });
+        export_access(source, [answer](Writing writing) { answer->set(std::move(writing)); });
     };
     router_.get(kAccessPath, [this, read](const HttpRequest&, HttpResponse& response) {
         ask(response, "application/octet-stream", read);
     });
     router_.post(kAccessPath, [this](const HttpRequest& request, HttpResponse& response) {
-        const auto more = AccessBook::decode(request.body);
+        const auto more = protocol::AccessBook::decode(request.body);
         if (!more) return refuse(response, 400, more.error().message);
         ask(response, kJson, [more](const AdminSource& source, const AnswerPtr& answer) {
-            import_access(*source.broker->notebook(), *more, report_to(answer));
+            import_access(*source.guard, *more, report_to(answer));
         });
     });
 }

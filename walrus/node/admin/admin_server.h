@@ -6,7 +6,7 @@
 //   POST /v1/nodes/{n}/drain|undrain|remove /v1/topics/{t}/transfer?to=N
 //   POST /v1/topics/{t}/unclean-seal?reason=TEXT /v1/controller/transfer?to=N /v1/repair
 //   GET /v1/cluster/version     POST /v1/cluster/version/hold|release
-//   GET and POST /v1/access: users, rules and limits as bytes (access/book.h), for backups
+//   GET and POST /v1/access: users, ACLs and quotas as bytes (spec/access.md), for backups
 #pragma once
 
 #include <cstdint>

@@ -4,26 +4,32 @@
 
 #include <utility>
 
-#include "walrus/broker/notes.h"
+#include "walrus/node/access/access_state.h"
 
 namespace walrus::node {
 
-void export_access(broker::Notebook& metadata, std::function<void(Result<std::string>)> done) {
-    metadata.read_barrier([&metadata, done = std::move(done)](const Status& status) {
-        if (!status) return done(Error{Errc::kClosed, status.error().message});
-        done(std::string(metadata.read(broker::kAccessNote)));
-    });
+void export_access(const AdminSource& source, std::function<void(Writing)> done) {
+    source.broker->notebook()->read_barrier(
+        [&guard = *source.guard, done = std::move(done)](const Status& barrier) {
+            const Status status = barrier ? guard.catch_up_fully() : barrier;
+            done([status, state = guard.stored()]() -> Result<std::string> {
+                if (!status) return Error{Errc::kClosed, status.error().message};
+                return state->to_book().encode();
+            });
+        });
 }
 
-void import_access(broker::Notebook& metadata, const AccessBook& more,
-                   broker::StatusCallback done) {
-    const auto add = [more](std::string_view bytes) -> Result<std::string> {
-        auto book = AccessBook::decode(bytes);
-        if (!book) return book.error();
-        book->add(more);
-        return book->encode();
+void import_access(Guard& guard, const AccessBook& more, broker::StatusCallback done) {
+    const auto add = [more](const AccessState& state) {
+        AccessChange change;
+        change.added_acls.insert(more.acls.begin(), more.acls.end());
+        for (const auto& user : more.users)
+            if (state.users.find(user.first) == nullptr) change.users.insert(user);
+        for (const auto& quota : more.quotas)
+            if (state.find_quota(quota.first) == nullptr) change.quotas.insert(quota);
+        return change;
     };
-    metadata.write(broker::kAccessNote, add, std::move(done));
+    guard.change(add, std::move(done));
 }
 
 void advance_shared_cursor(const AdminSource& source, const std::string& topic, Offset offset,

@@ -4,17 +4,18 @@
 #include <string>
 
 #include "walrus/broker/broker.h"
-#include "walrus/node/access/book.h"
+#include "walrus/node/admin/admin_page.h"
 #include "walrus/node/admin/admin_source.h"
+#include "walrus/protocol/access_book.h"
 
 namespace walrus::node {
 
 // Reports the stored users, ACLs and quotas, without any that have been revoked.  kClosed: this
 // broker cannot catch up with the controller.
-void export_access(broker::Notebook& metadata, std::function<void(Result<std::string>)> done);
+void export_access(const AdminSource& source, std::function<void(Writing)> done);
 
-// Adds users, ACLs and quotas to the stored ones.
-void import_access(broker::Notebook& metadata, const AccessBook& more, broker::StatusCallback done);
+// Adds users, ACLs and quotas to the stored ones.  Existing credentials and quotas stay.
+void import_access(Guard& guard, const protocol::AccessBook& more, broker::StatusCallback done);
 
 // Moves the text protocol's shared cursor of `topic` forward to `offset`.  A cursor that has
 // reached the offset stays, so the call can be repeated.  kNotFound: there is no such topic.

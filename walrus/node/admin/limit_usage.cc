@@ -3,10 +3,10 @@
 #include <fmt/format.h>
 
 #include "walrus/broker/groups/groups.h"
-#include "walrus/broker/notes.h"
 #include "walrus/broker/share/share_groups.h"
 #include "walrus/cluster/metadata/note_budget.h"
 #include "walrus/cluster/metadata/segment_list.h"
+#include "walrus/node/access/access_store.h"
 #include "walrus/node/admin/admin_source.h"
 #include "walrus/node/admin/exposition.h"
 #include "walrus/raft/message.h"
@@ -42,8 +42,9 @@ std::vector<LimitUsage> cluster_limits(const AdminSource& source) {
          "delete share groups"},
         {"transaction_metadata_bytes", transactions.used_bytes, transactions.limit_bytes,
          "lower transactional_id_expiration_ms"},
-        {"security_metadata_bytes", state.note(broker::kAccessNote).text.size(),
-         cluster::kMaxNoteBytes, "delete users, ACLs or quotas, or use prefixed ACLs"},
+        {"security_metadata_bytes", source.guard->store()->used_bytes(),
+         source.guard->store()->limit_bytes(),
+         "delete users, ACLs or quotas, or use prefixed ACLs"},
     };
 }
 

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "walrus/node/access/access_store.h"
 #include "walrus/node/config/door_settings.h"
 #include "walrus/node/config/listener_security.h"
 #include "walrus/oauth/token_verifier.h"
@@ -134,14 +135,14 @@ SecurityWarnings key_warnings(const oauth::TokenVerifier& tokens) {
 
 SecurityWarnings access_warnings(const Guard& guard) {
     SecurityWarnings warnings;
-    const AccessBook& stored = *guard.book();
-    if (guard.file_rules() == nullptr && !stored.acls.empty())
+    const AclSet& stored = guard.stored()->acls.all();
+    if (guard.file_rules() == nullptr && !stored.empty())
         warnings.push_back(
             {"stored_acls_not_enforced",
              fmt::format("the cluster stores {} ACLs, but this broker enforces none of them and "
                          "allows every request; set acl_file (client_rules) to a file with a line "
                          "such as 'super ADMIN' and reload, or remove the ACLs",
-                         stored.acls.size())});
+                         stored.size())});
     if (guard.file_rules() != nullptr && !guard.file_rules()->problems().empty())
         warnings.push_back(
             {"ineffective_acls",
@@ -149,19 +150,21 @@ SecurityWarnings access_warnings(const Guard& guard) {
                  "{} entries of the ACL file can never match, and a reload fails until they "
                  "are corrected; the first is: {}",
                  guard.file_rules()->problems().size(), guard.file_rules()->problems().front())});
-    if (!guard.stored_acl_problems().empty())
+    if (const AccessStore* store = guard.store();
+        store != nullptr && !store->ineffective_acls().empty())
         warnings.push_back(
             {"ineffective_acls",
              fmt::format("{} ACLs that the cluster stores can never match; replace them with "
                          "`walrus-cli acls`; the first is: {}",
-                         guard.stored_acl_problems().size(), guard.stored_acl_problems().front())});
-    if (!guard.shadowed_users().empty())
+                         store->ineffective_acls().size(),
+                         store->ineffective_acls().begin()->second)});
+    if (const std::vector<std::string> shadowed = guard.shadowed_users(); !shadowed.empty())
         warnings.push_back(
             {"shadowed_credentials",
              fmt::format("{} users of the credentials file (client_users) also have a password "
                          "stored in the cluster, which would start to work if they were removed "
                          "from the file; remove it with `walrus-cli users delete {}`",
-                         guard.shadowed_users().size(), guard.shadowed_users().front())});
+                         shadowed.size(), shadowed.front())});
     return warnings;
 }
 

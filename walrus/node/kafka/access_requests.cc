@@ -1,10 +1,8 @@
 // DescribeAcls, CreateAcls, DeleteAcls: all rules as Kafka's tools show them.  Those of the file
-// are changed there; the others are the cluster's (access/book.h).
+// are changed there; the others are the cluster's (access/access_store.h).
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
-#include <set>
 
 #include "walrus/node/kafka/book_edit.h"
 #include "walrus/node/kafka/requests.h"
@@ -23,8 +21,9 @@ constexpr const char* kNoRules =
     "authorization is off, so this broker enforces no ACLs, including those stored in the cluster; "
     "set acl_file (client_rules) to a file with a line such as 'super ADMIN'";
 
-constexpr std::array kResources = {Resource::kTopic, Resource::kGroup, Resource::kCluster,
-                                   Resource::kTransaction};
+// One DeleteAcls request may compare and delete so many ACLs.
+constexpr std::size_t kMaxComparedAcls = 10'000'000;
+constexpr std::size_t kMaxDeletedAcls = 30'000;
 
 // Of a rule, what it is about, without the entries.
 AclResource resource_of(const Rule& rule, Resource type) {
@@ -101,9 +100,73 @@ AclCreation shown(const Acl& acl) {
              acl.allows ? Permission::kAllow : Permission::kDeny}};
 }
 
-bool passes(const AclFilter& filter, const AclCreation& acl) {
-    return passes(filter, acl.entry) &&
-           passes(filter, AclResource{acl.resource_type, acl.resource_name, acl.pattern_type});
+// The first comparisons reject most ACLs without copying a string.
+bool passes(const AclFilter& filter, const Acl& acl) {
+    if ((filter.host && *filter.host != acl.host) ||
+        (filter.operation != kAnyOperation &&
+         std::cmp_not_equal(filter.operation, acl.operation)) ||
+        filter.permission == (acl.allows ? Permission::kDeny : Permission::kAllow))
+        return false;
+    const AclCreation full = shown(acl);
+    return passes(filter, full.entry) &&
+           passes(filter, AclResource{full.resource_type, full.resource_name, full.pattern_type});
+}
+
+// Returns a set that has all stored ACLs with the filter's principal.
+const AclSet& candidates_for(const AclFilter& filter, const AccessState& state) {
+    if (!filter.principal) return state.acls.all();
+    return state.acls.of_principal(
+        principal_key(filter.principal->substr(filter.principal->find(':') + 1)));
+}
+
+// Visits the stored ACLs that can have the filter's principal and name, until `visit` is false.
+void visit_candidates(const AclFilter& filter, const AccessState& state,
+                      const std::function<bool(const IndexedAcl&)>& visit) {
+    const AclSet& acls = candidates_for(filter, state);
+    if (!filter.resource_name) return acls.scan([](const IndexedAcl&) { return false; }, visit);
+    for (const Resource type : kResources)
+        if ((filter.resource_type == kAnyResource ||
+             filter.resource_type == static_cast<std::int8_t>(type)) &&
+            any_matching(acls, type, *filter.resource_name, std::not_fn(std::cref(visit))))
+            return;
+}
+
+// A DescribeAcls response that is collected in slices, from one version of the stored ACLs.
+struct AclListing {
+    Call call;
+    AclFilter filter;
+    std::shared_ptr<const AccessState> state;
+    DescribeAclsResponse response = {};
+
+    void add(const Acl& stored) {
+        if (!passes(filter, stored)) return;
+        AclCreation acl = shown(stored);
+        std::vector<AclResource>& all = response.resources;
+        if (all.empty() || all.back().type != acl.resource_type ||
+            all.back().name != acl.resource_name || all.back().pattern_type != acl.pattern_type)
+            all.push_back({acl.resource_type, std::move(acl.resource_name), acl.pattern_type});
+        all.back().acls.push_back(std::move(acl.entry));
+    }
+};
+
+// Lists the ACLs after `last`, or from the start if `last` is null, and then responds.
+void list_acls_after(const Context& context, const std::shared_ptr<AclListing>& listing,
+                     const IndexedAcl* last) {
+    constexpr std::size_t kAclsPerSlice = 4'000;
+    const RequestMeter::Timer timer(listing->call.meter);
+    std::size_t count = 0;
+    const auto is_listed = [last](const IndexedAcl& each) {
+        return last != nullptr && each.key() <= last->key();
+    };
+    candidates_for(listing->filter, *listing->state).scan(is_listed, [&](const IndexedAcl& each) {
+        listing->add(each.acl);
+        last = &each;
+        return ++count < kAclsPerSlice;
+    });
+    if (count < kAclsPerSlice) return listing->call.answer(listing->response);
+    context.loop.after_ms(1, [context, listing, last] {
+        if (!context.alive.expired()) list_acls_after(context, listing, last);
+    });
 }
 
 // Why it is no rule, or null.
@@ -142,7 +205,7 @@ Result<Acl> to_stored_acl(const AclCreation& creation) {
             static_cast<std::uint8_t>(creation.resource_type),
             creation.resource_name,
             creation.pattern_type == PatternType::kPrefixed};
-    const Rule rule = acl.rule();
+    const Rule rule = rule_of(acl);
     if (acl.allows && (rule.host.empty() || !rule.addresses.empty())) return acl;
     const std::string problem = rule.why_ineffective();
     if (problem.empty()) return acl;
@@ -154,16 +217,36 @@ std::shared_ptr<const Rules> file_rules(const Context& context) {
 }
 
 // Nothing, where the filter also means what cannot be taken back from here.
-AclDeletionResult delete_acls(const AclFilter& filter, const Rules& file,
-                              const std::vector<Acl>& acls, std::set<Acl>& deleted) {
+AclDeletionResult delete_acls(const AclFilter& filter, const Rules& file, const AccessState& state,
+                              std::set<Acl>& deleted, std::size_t& compared) {
     std::vector<AclResource> lines;
     for (const Rule& rule : file.all()) add(rule, filter, lines);
     if (!lines.empty()) return {ErrorCode::kPolicyViolation, kWhereRulesAre};
     AclDeletionResult result;
-    for (const Acl& acl : acls)
-        if (passes(filter, shown(acl)) && deleted.insert(acl).second)
-            result.deleted.push_back({.acl = shown(acl)});
+    visit_candidates(filter, state, [&](const IndexedAcl& each) {
+        if (passes(filter, each.acl) && deleted.insert(each.acl).second)
+            result.deleted.push_back({.acl = shown(each.acl)});
+        return ++compared <= kMaxComparedAcls && deleted.size() <= kMaxDeletedAcls;
+    });
     return result;
+}
+
+DeleteAclsResponse delete_acls(const DeleteAclsRequest& request, const Rules& file,
+                               const AccessState& state, AccessChange& change) {
+    DeleteAclsResponse response;
+    std::size_t compared = 0;
+    for (const AclFilter& filter : request.filters)
+        response.results.push_back(delete_acls(filter, file, state, change.removed_acls, compared));
+    if (compared <= kMaxComparedAcls && change.removed_acls.size() <= kMaxDeletedAcls)
+        return response;
+    change = {};
+    response.results.assign(
+        request.filters.size(),
+        {ErrorCode::kInvalidRequest,
+         fmt::format("the request would delete more than {} ACLs or search more than {}; name a "
+                     "principal or a resource in each filter, or send fewer filters",
+                     kMaxDeletedAcls, kMaxComparedAcls)});
+    return response;
 }
 
 }  // namespace
@@ -190,13 +273,15 @@ void handle(const Context& context, DescribeAclsRequest request, Call call) {
     if (rules == nullptr)
         return call.answer(
             DescribeAclsResponse{.error = ErrorCode::kSecurityDisabled, .error_message = kNoRules});
-    DescribeAclsResponse response;
-    for (const Rule& rule : rules->all()) add(rule, request.filter, response.resources);
-    for (const Acl& kept : context.guard->book()->acls)
-        if (const AclCreation acl = shown(kept); passes(request.filter, acl))
-            response.resources.push_back(
-                {acl.resource_type, acl.resource_name, acl.pattern_type, {acl.entry}});
-    call.answer(response);
+    const auto listing = std::make_shared<AclListing>(
+        AclListing{std::move(call), std::move(request.filter), stored_access(context)});
+    for (const Rule& rule : rules->all()) add(rule, listing->filter, listing->response.resources);
+    if (!listing->filter.resource_name) return list_acls_after(context, listing, nullptr);
+    visit_candidates(listing->filter, *listing->state, [&](const IndexedAcl& each) {
+        listing->add(each.acl);
+        return true;
+    });
+    listing->call.answer(listing->response);
 }
 
 void handle(const Context& context, CreateAclsRequest request, Call call) {
@@ -205,29 +290,27 @@ void handle(const Context& context, CreateAclsRequest request, Call call) {
             .results = std::vector<AclCreationResult>(request.creations.size(),
                                                       {ErrorCode::kSecurityDisabled, kNoRules})});
     edit_book(context, std::move(call), Operation::kAlter,
-              [request = std::move(request)](AccessBook& book) {
+              [request = std::move(request)](const AccessState&, AccessChange& change) {
                   CreateAclsResponse response;
-                  std::set<Acl> all(book.acls.begin(), book.acls.end());
                   for (const AclCreation& creation : request.creations) {
                       const Result<Acl> acl = to_stored_acl(creation);
                       response.results.push_back(
                           acl ? AclCreationResult()
                               : AclCreationResult{ErrorCode::kInvalidRequest, acl.error().message});
-                      if (acl) all.insert(*acl);
+                      if (acl) change.added_acls.insert(*acl);
                   }
-                  book.acls.assign(all.begin(), all.end());
                   return response;
               });
 }
 
 void handle(const Context& context, DeleteAclsRequest request, Call call) {
-    constexpr std::size_t kMostFilters = 1'000;  // Each is held against every rule.
+    constexpr std::size_t kMostFilters = 1'000;
     const auto refuse = [&](const AclDeletionResult& why) {
         call.answer(DeleteAclsResponse{.results = std::vector(request.filters.size(), why)});
     };
     // Without a file no rule holds, which is the way back for who has locked himself out.
     auto file = file_rules(context);
-    if (file == nullptr && book_of(context)->acls.empty())
+    if (file == nullptr && stored_access(context)->acls.all().empty())
         return refuse({ErrorCode::kSecurityDisabled, kNoRules});
     if (file == nullptr) file = std::make_shared<Rules>();
     if (request.filters.size() > kMostFilters)
@@ -235,13 +318,8 @@ void handle(const Context& context, DeleteAclsRequest request, Call call) {
             {ErrorCode::kInvalidRequest, fmt::format("the request has {} filters, the limit is {}",
                                                      request.filters.size(), kMostFilters)});
     edit_book(context, std::move(call), Operation::kAlter,
-              [file, request = std::move(request)](AccessBook& book) {
-                  DeleteAclsResponse response;
-                  std::set<Acl> deleted;
-                  for (const AclFilter& filter : request.filters)
-                      response.results.push_back(delete_acls(filter, *file, book.acls, deleted));
-                  std::erase_if(book.acls, [&](const Acl& acl) { return deleted.contains(acl); });
-                  return response;
+              [file, request = std::move(request)](const AccessState& state, AccessChange& change) {
+                  return delete_acls(request, *file, state, change);
               });
 }
 

@@ -149,7 +149,7 @@ broker::TopicView view_of(const Context& context, const Asker& asker, const Clie
         return names;
     };
     // ACLs can depend on both the principal and the host.
-    const bool has_acls = context.guard != nullptr && context.guard->rules() != nullptr;
+    const bool has_acls = context.guard != nullptr && context.guard->file_rules() != nullptr;
     return {shape, matching, has_acls ? client.host + " " + asker.principal() : ""};
 }
 

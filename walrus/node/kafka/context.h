@@ -80,6 +80,8 @@ struct Call {
         const net::Loop* clock = nullptr;
         std::uint64_t until_ms = 0;
     } remote_throttle = {};
+    std::shared_ptr<RequestMeter> meter = {};  // See Pace::meter().
+    const Listener* listener = nullptr;        // It is null for kafka_port.
 
     // Sends the response, with the connection's throttle time if the response has that field.
     template <class Response>
@@ -109,6 +111,9 @@ using SharedCall = std::shared_ptr<Call>;
 inline SharedCall share(Call call) {
     return std::make_shared<Call>(std::move(call));
 }
+
+// DescribeQuorum knows the metadata log by this name, so Kafka clients cannot create such a topic.
+inline constexpr std::string_view kMetadataTopic = "__cluster_metadata";
 
 inline constexpr std::size_t kMaxMessage = 1000;  // Of an error, in bytes.
 

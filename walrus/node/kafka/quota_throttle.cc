@@ -32,16 +32,16 @@ bool QuotaThrottle::is_muted() {
     return false;
 }
 
-bool QuotaThrottle::charge_request(const std::string& principal, ApiKey key,
-                                   std::uint64_t size_bytes) {
+bool QuotaThrottle::charge_request(const std::string& principal, std::string_view client_id,
+                                   ApiKey key, std::uint64_t size_bytes) {
     return pace_.take(principal, key == ApiKey::kProduce ? Pace::Kind::kWrites : Pace::Kind::kOther,
-                      size_bytes);
+                      size_bytes, client_id);
 }
 
 // Withholding records keeps a client from evading the quota with more connections.  A response has
 // one second's worth of the quota, so that the other connections soon get their turn.
-std::uint64_t QuotaThrottle::fetch_allowance_bytes() const {
-    const std::uint64_t rate = pace_.quota(Limit::kConsumed);
+std::uint64_t QuotaThrottle::fetch_allowance_bytes() {
+    const auto rate = static_cast<std::uint64_t>(pace_.quota(Limit::kConsumed));
     if (rate == 0) return kUnlimited;
     return pace_.may_fetch() ? rate : 0;
 }
@@ -83,8 +83,10 @@ void QuotaThrottle::send_delayed() {
 std::int32_t Call::report_throttle_ms() const {
     if (const auto quotas = throttle.lock()) return quotas->report();
     const auto [clock, until_ms] = remote_throttle;
-    if (until_ms == 0) return 0;
-    return static_cast<std::int32_t>(until_ms - std::min(until_ms, clock->now_ms()));
+    if (clock == nullptr || (until_ms == 0 && meter == nullptr)) return 0;
+    const std::uint64_t now_ms = clock->now_ms();
+    return static_cast<std::int32_t>(std::max(until_ms - std::min(until_ms, now_ms),
+                                              meter == nullptr ? 0 : meter->throttle_ms(now_ms)));
 }
 
 std::uint64_t Call::fetch_allowance_bytes() const {

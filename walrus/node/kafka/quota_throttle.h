@@ -31,11 +31,12 @@ public:
     // Returns true if the next request has to wait.
     bool is_muted();
     // Charges a request.  Returns false if the connection exceeds the principal's connection quota.
-    bool charge_request(const std::string& principal, protocol::kafka::ApiKey key,
-                        std::uint64_t size_bytes);
+    bool charge_request(const std::string& principal, std::string_view client_id,
+                        protocol::kafka::ApiKey key, std::uint64_t size_bytes);
+    const std::shared_ptr<RequestMeter>& meter() const { return pace_.meter(); }
     // Returns how many bytes of records the next Fetch response may have.  0 means that it must
     // have no records at all.
-    std::uint64_t fetch_allowance_bytes() const;
+    std::uint64_t fetch_allowance_bytes();
     // Charges records as they are added to a Fetch response.
     void charge_fetch(std::uint64_t size_bytes) { pace_.charge(Limit::kConsumed, size_bytes); }
     // Completes a Fetch response.  `was_withheld` is true if its allowance was 0.

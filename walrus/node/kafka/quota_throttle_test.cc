@@ -152,5 +152,80 @@ TEST_F(QuotaThrottleTest, ReconnectingDoesNotEvadeTheFetchQuota) {
     EXPECT_GT(record_bytes(reply<FetchResponse>(7, old_version)), 5'000U);
 }
 
+TEST_F(QuotaThrottleTest, TheMutationQuotaAdmitsABurstAndThenRejectsUntilItIsPaid) {
+    constexpr ErrorCode kExceeded = ErrorCode::kThrottlingQuotaExceeded;
+    set_quota("controller_mutation_rate", 0.5);  // The burst is 5.5 partitions.
+    const CreateTopicsRequest both{.topics = {{"a", 8, 1}, {"b", 1, 1}}};
+    const CreateTopicsRequest trial{.topics = both.topics, .validate_only = true};
+    EXPECT_EQ(call<CreateTopicsResponse>(6, trial).topics.at(1).error, ErrorCode::kNone);
+    const auto created = call<CreateTopicsResponse>(6, both);
+    EXPECT_EQ(created.topics.at(0).error, ErrorCode::kNone);
+    EXPECT_EQ(created.topics.at(1).error, kExceeded);
+    EXPECT_NEAR(created.throttle_time_ms, 5'000, 500);
+    EXPECT_TRUE(is_muted());
+    reconnect();
+    const CreatePartitionsRequest growth{.topics = {{"a", 10}}};
+    const DeleteTopicsRequest deletion{.topic_names = {"a"}};
+    EXPECT_EQ(call<CreatePartitionsResponse>(3, growth).results.at(0).error, kExceeded);
+    EXPECT_EQ(call<DeleteTopicsResponse>(5, deletion).topics.at(0).error, kExceeded);
+    advance_ms(5'000);
+    EXPECT_EQ(call<CreatePartitionsResponse>(3, growth).results.at(0).error, ErrorCode::kNone);
+    const auto old_version = call<DeleteTopicsResponse>(4, deletion);
+    EXPECT_EQ(old_version.topics.at(0).error, ErrorCode::kNone);
+    EXPECT_NEAR(old_version.throttle_time_ms, 24'000, 1'000);
+}
+
+TEST_F(QuotaThrottleTest, AFailedCreationDoesNotUseTheMutationQuota) {
+    set_quota("controller_mutation_rate", 1);
+    const auto error_of = [&](std::int32_t partitions) {
+        const CreateTopicsRequest request{.topics = {{"a", partitions, 1}}};
+        return call<CreateTopicsResponse>(6, request).topics.at(0).error;
+    };
+    EXPECT_NE(error_of(INT32_MAX), ErrorCode::kNone);
+    EXPECT_EQ(error_of(1), ErrorCode::kNone);
+}
+
+// Strimzi's user operator always sends four keys, and removes those that it does not set.
+TEST_F(QuotaThrottleTest, OneRequestSetsOneQuotaAndRemovesTheOtherThree) {
+    set_quota("request_percentage", 12.5);
+    const AlterClientQuotasRequest request{{{{{"user", "ANONYMOUS"}},
+                                             {{"producer_byte_rate", 1e6},
+                                              {"consumer_byte_rate", 0, true},
+                                              {"request_percentage", 0, true},
+                                              {"controller_mutation_rate", 0, true}}}}};
+    EXPECT_EQ(call<AlterClientQuotasResponse>(1, request).results.at(0).error, ErrorCode::kNone);
+    const auto listed = call<DescribeClientQuotasResponse>(1, DescribeClientQuotasRequest());
+    const std::vector<QuotaValue>& values = listed.entries.value().at(0).values;
+    ASSERT_EQ(values.size(), 1U);
+    EXPECT_EQ(values[0].key, "producer_byte_rate");
+}
+
+TEST_F(QuotaThrottleTest, EntitiesAreValidatedAndFilteredAsInKafka) {
+    const auto is_set = [&](const std::vector<QuotaEntity>& entity, const QuotaChange& change) {
+        const AlterClientQuotasRequest request{{{entity, {change}}}};
+        return call<AlterClientQuotasResponse>(1, request).results.at(0).error == ErrorCode::kNone;
+    };
+    const QuotaEntity user{"user", "u"};
+    const QuotaEntity client{"client-id", "c"};
+    const QuotaChange half{"request_percentage", 0.5};
+    ASSERT_TRUE(is_set({user}, half) && is_set({client}, half) && is_set({client, user}, half) &&
+                is_set({user, {"client-id"}}, half) && is_set({{"user"}, client}, half));
+    EXPECT_FALSE(is_set({}, half) || is_set({user, user}, half) ||
+                 is_set({{"client-id", ""}}, half));
+    EXPECT_FALSE(is_set({client}, {"connections", 1}) || is_set({client}, {half.key, 0}) ||
+                 is_set({client}, {"producer_byte_rate", 1.5}));
+    const auto count = [&](const DescribeClientQuotasRequest& request) {
+        const auto response = call<DescribeClientQuotasResponse>(1, request);
+        return response.entries ? std::ssize(*response.entries) : -1;
+    };
+    EXPECT_EQ(count({}), 5);
+    EXPECT_EQ(count({{{"user", 0, "u"}}}), 3);
+    EXPECT_EQ(count({{{"user", 0, "u"}}, true}), 1);
+    EXPECT_EQ(count({{{"client-id", 2}}}), 4);
+    EXPECT_EQ(count({{{"user", 1}, {"client-id", 0, "c"}}, true}), 1);
+    EXPECT_EQ(count({{{"ip", 2}}}), 0);
+    EXPECT_EQ(count({{{"user", 2}, {"user", 2}}}), -1);
+}
+
 }  // namespace
 }  // namespace walrus::node::kafka

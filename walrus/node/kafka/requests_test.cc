@@ -71,6 +71,9 @@ struct Behind final : broker::Notebook {
     std::string_view read(std::string_view) const override { return {}; }
     std::vector<std::string> names(const std::string&) const override { return {}; }
     void write(std::string, Edit, broker::StatusCallback) override {}
+    void write_all(std::string, std::function<Result<Texts>()>, broker::StatusCallback) override {}
+    std::uint64_t version(std::string_view) const override { return 0; }
+    std::uint32_t cluster_version() const override { return 0; }
     void read_barrier(broker::StatusCallback done) override { barrier = std::move(done); }
     broker::StatusCallback barrier;
     std::uint64_t applied = 0;

@@ -20,6 +20,45 @@ struct Refusal {
     std::string message = {};
 };
 
+// Applies controller_mutation_rate to the topics of one request (KIP-599).
+class MutationQuota {
+public:
+    // Requests before `first_strict_version` do not know the error, and are only throttled.
+    MutationQuota(const Context& context, const Call& call, std::int16_t first_strict_version,
+                  bool validate_only)
+        : loop_(context.loop),
+          meter_(validate_only ? nullptr : call.meter),
+          may_reject_(call.version >= first_strict_version) {}
+
+    bool applies() const { return meter_ != nullptr; }
+    // Charges the partitions.  Returns false, and sets the error, if the quota is exceeded.
+    bool admit(std::uint64_t partitions, auto& result) const {
+        if (!applies() || meter_->admit_mutations(partitions, may_reject_, loop_.now_ms()))
+            return true;
+        result.error = ErrorCode::kThrottlingQuotaExceeded;
+        result.error_message = fmt::format(
+            "the client has exceeded its quota for creating and deleting partitions "
+            "(controller_mutation_rate); retry in {} ms",
+            meter_->throttle_ms(loop_.now_ms()));
+        return false;
+    }
+    // Takes the charge back if the operation has certainly failed.
+    void finish(std::uint64_t partitions, const Status& status) const {
+        if (applies() && !status && status.error().code != Errc::kTimeout)
+            meter_->refund_mutations(partitions, loop_.now_ms());
+    }
+
+private:
+    const net::Loop& loop_;
+    std::shared_ptr<RequestMeter> meter_;
+    bool may_reject_;
+};
+
+std::uint64_t current_partitions(const Context& context, const std::string& topic) {
+    const Result<broker::TopicDescription> known = context.broker.describe(topic);
+    return known ? known->partitions.size() : 0;
+}
+
 // Of a partition that is placed by hand.
 Refusal check_nodes(const broker::ClusterDescription& cluster,
                     const std::vector<std::int32_t>& nodes, std::size_t copies) {
@@ -62,6 +101,9 @@ Refusal make_spec(const Context& context, const broker::ClusterDescription& clus
     if (!is_topic_name(topic.name))
         return {ErrorCode::kInvalidTopicException,
                 "a topic name must have 1 to 249 characters from a-z, A-Z, 0-9, '.', '_' and '-'"};
+    if (topic.name == kMetadataTopic)
+        return {ErrorCode::kInvalidRequest,
+                fmt::format("the topic name '{}' is reserved for the metadata log", topic.name)};
     if (context.broker.find(topic.name, 0) != nullptr)
         return {ErrorCode::kTopicAlreadyExists,
                 fmt::format("topic '{}' already exists", topic.name)};
@@ -159,6 +201,7 @@ std::optional<std::string> warn(const std::string& what, const std::string& warn
 void handle(const Context& context, CreateTopicsRequest request, Call call) {
     const auto twice = remove_repeated(request.topics, [](const auto& each) { return each.name; });
     const broker::ClusterDescription cluster = context.broker.cluster();
+    const MutationQuota quota(context, call, 6, request.validate_only);
     auto answer = make_waiting_answer<CreateTopicsResponse>(std::move(call));
     answer->response.topics.resize(request.topics.size());
     for (std::size_t i = 0; i < request.topics.size(); ++i) {
@@ -181,10 +224,13 @@ void handle(const Context& context, CreateTopicsRequest request, Call call) {
             continue;
         }
         result.error = ErrorCode::kRequestTimedOut;  // Should nobody ever say.
+        if (!quota.admit(spec.partitions, result)) continue;
         std::string warning = context.broker.config_warning(spec.configs);
         Result<broker::TopicSpec> resolved = context.broker.resolve_new_topic(spec);
-        auto on_done = [context, answer, i, warning = std::move(warning),
+        auto on_done = [context, answer, i, quota, partitions = spec.partitions,
+                        warning = std::move(warning),
                         resolved = std::move(resolved)](const Status& status) {
+            quota.finish(partitions, status);
             CreateTopicResult& done = answer->response.topics[i];
             done.error = admin_error(status);
             done.error_message = status ? warn("topic " + done.name, warning)
@@ -208,6 +254,8 @@ DeleteTopicResult authorize_deletion(const Context& context, const Asker& asker,
     if (name == nullptr) return {.error = ErrorCode::kUnknownTopicId, .id = topic.id};
     if (asker.may_manage_topic(Operation::kDelete, *name))
         return {.name = *name, .id = context.broker.topic_uuid(*name)};
+    if (context.broker.find(*name, 0) == nullptr && asker.sees(Resource::kTopic, *name))
+        return {.name = *name, .error = ErrorCode::kUnknownTopicOrPartition};
     return {.name = asker.sees(Resource::kTopic, *name) ? *name : topic.name,
             .error = ErrorCode::kTopicAuthorizationFailed,
             .error_message = fmt::format("not authorized to delete the topic: principal '{}' needs "
@@ -220,6 +268,7 @@ DeleteTopicResult authorize_deletion(const Context& context, const Asker& asker,
 
 void handle(const Context& context, DeleteTopicsRequest request, Call call) {
     for (std::string& name : request.topic_names) request.topics.push_back({std::move(name)});
+    const MutationQuota quota(context, call, 5, false);
     auto answer = make_waiting_answer<DeleteTopicsResponse>(std::move(call));
     const auto key_of = [](const DeletableTopic& each) { return std::pair(each.name, each.id); };
     const auto twice = remove_repeated(request.topics, key_of);
@@ -236,7 +285,10 @@ void handle(const Context& context, DeleteTopicsRequest request, Call call) {
         if (result.error != ErrorCode::kNone) continue;
         const std::string name = result.name;
         result.error = ErrorCode::kRequestTimedOut;  // Should nobody ever say.
-        context.broker.delete_topic(name, [answer, i](const Status& status) {
+        const std::uint64_t partitions = quota.applies() ? current_partitions(context, name) : 0;
+        if (partitions > 0 && !quota.admit(partitions, result)) continue;
+        context.broker.delete_topic(name, [answer, i, quota, partitions](const Status& status) {
+            quota.finish(partitions, status);
             DeleteTopicResult& done = answer->response.topics[i];
             done.error = admin_error(status);
             if (!status) done.error_message = status.error().message.substr(0, kMaxMessage);
@@ -270,6 +322,7 @@ Refusal check_growth(const Context& context, const CreatePartitionsTopic& topic)
 
 void handle(const Context& context, CreatePartitionsRequest request, Call call) {
     const auto twice = remove_repeated(request.topics, [](const auto& each) { return each.name; });
+    const MutationQuota quota(context, call, 3, request.validate_only);
     auto answer = make_waiting_answer<CreatePartitionsResponse>(std::move(call));
     answer->response.results.resize(request.topics.size());
     for (std::size_t i = 0; i < request.topics.size(); ++i) {
@@ -295,8 +348,12 @@ void handle(const Context& context, CreatePartitionsRequest request, Call call) 
         if (topic.assignments)
             for (const CreatePartitionsAssignment& assignment : *topic.assignments)
                 change.assignments.push_back(assignment.broker_ids);
+        const std::uint64_t added =
+            static_cast<std::uint64_t>(topic.count) - current_partitions(context, topic.name);
+        if (!quota.admit(added, result)) continue;
         context.broker.change_topic(
-            topic.name, std::move(change), [answer, i](const Status& status) {
+            topic.name, std::move(change), [answer, i, quota, added](const Status& status) {
+                quota.finish(added, status);
                 CreatePartitionsResult& done = answer->response.results[i];
                 done.error = admin_error(status);
                 if (done.error == ErrorCode::kInvalidConfig)

@@ -1,4 +1,4 @@
-// The users that the cluster keeps: their secrets and their limits.
+// The requests for the SCRAM credentials and the client quotas that the cluster stores.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -62,20 +62,24 @@ std::string defined_in_file(const std::string& user) {
 
 // Fails in every case, because the password of the file stays valid.  A deletion still removes a
 // stored password, which would start to work once the user is removed from the file.
-AlteredUser change_file_user(AccessBook& book, const std::string& user, const UserChange& change) {
+AlteredUser change_file_user(const AccessState& state, AccessChange& edits, const std::string& user,
+                             const UserChange& change) {
     const bool only_deletes =
         std::ranges::all_of(change.secrets, [](const auto& each) { return each.second.empty(); });
-    const bool was_removed = only_deletes && book.secrets.erase(user) > 0;
+    const bool was_removed = only_deletes && state.users.find(user) != nullptr;
+    if (was_removed) edits.users[user] = {};
     return {user, ErrorCode::kPolicyViolation,
             defined_in_file(user) +
                 (was_removed ? " (the unused password stored in the cluster was removed)" : "")};
 }
 
-AlteredUser change_user(AccessBook& book, const std::string& user, const UserChange& change) {
+AlteredUser change_user(const AccessState& state, AccessChange& edits, const std::string& user,
+                        const UserChange& change) {
     if (change.result.error != ErrorCode::kNone)
         return {user, change.result.error, change.result.error_message};
-    if (change.is_in_file) return change_file_user(book, user, change);
-    auto secrets = book.secrets.contains(user) ? book.secrets[user] : decltype(change.secrets)();
+    if (change.is_in_file) return change_file_user(state, edits, user, change);
+    const StoredUser* const stored = state.users.find(user);
+    auto secrets = stored != nullptr ? stored->credentials : protocol::Credentials();
     for (const auto& [mechanism, text] : change.secrets) {
         if (!text.empty())
             secrets[mechanism] = text;
@@ -83,31 +87,108 @@ AlteredUser change_user(AccessBook& book, const std::string& user, const UserCha
             return {user, ErrorCode::kResourceNotFound,
                     fmt::format("user '{}' has no {} credential", user, mechanism)};
     }
-    book.secrets.erase(user);
-    if (!secrets.empty()) book.secrets[user] = std::move(secrets);
+    edits.users[user] = std::move(secrets);
     return {user};
 }
 
-// Why it cannot be, or null.
-const char* fault_of(const AlterableQuota& quota) {
-    if (quota.entity.size() != 1 || quota.entity[0].type != "user")
-        return "quotas can be set only for users, and not for client ids or addresses";
-    const std::optional<std::string>& name = quota.entity[0].name;
-    if (name && (name->empty() || name->size() > kLongestUser))
-        return "a user name must have 1 to 1,024 bytes";
-    for (const QuotaChange& change : quota.changes) {
-        // Strimzi's user operator removes every quota that it does not set.
-        if (change.removes &&
-            (change.key == "request_percentage" || change.key == "controller_mutation_rate"))
-            continue;
-        if (std::ranges::find(kLimitNames, change.key) == kLimitNames.end())
-            return "unknown quota; expected producer_byte_rate, consumer_byte_rate, request_rate "
-                   "or connections";
-        const bool is_count =
-            change.value >= 1 && change.value <= 0x1p63 && std::floor(change.value) == change.value;
-        if (!change.removes && !is_count) return "a quota must be a whole number of at least 1";
+constexpr const char* kUserEntity = "user";
+constexpr const char* kClientIdEntity = "client-id";
+enum QuotaMatch : std::int8_t { kExactName, kDefaultName, kAnyName };
+
+// Sets `key` to the entity.  Returns why the entity is invalid, or null.
+const char* parse_entity(const std::vector<QuotaEntity>& entity, QuotaKey& key) {
+    for (const auto& [type, name] : entity) {
+        if (type != kUserEntity && type != kClientIdEntity)
+            return "quotas can be set only for users and client ids, and not for addresses";
+        if (name && (name->empty() || name->size() > kLongestUser))
+            return "a user name or client id must have 1 to 1,024 bytes";
+        std::optional<std::string>& part = type == kUserEntity ? key.user : key.client_id;
+        if (part) return "the entity of a quota names the same type twice";
+        part = name.value_or("");
     }
-    return nullptr;
+    return entity.empty() ? "the entity of a quota must have a user, a client id or both" : nullptr;
+}
+
+// Returns why the change is invalid, or null.
+const char* fault_of(const QuotaKey& key, const QuotaChange& change) {
+    if (std::ranges::find(protocol::kLimitNames, change.key) == protocol::kLimitNames.end())
+        return "unknown quota; expected producer_byte_rate, consumer_byte_rate, "
+               "request_percentage, controller_mutation_rate, request_rate or connections";
+    if (change.removes) return nullptr;
+    if (change.key == "connections" && key.client_id)
+        return "the quota on connections can be set only for a user, without a client id";
+    const bool is_positive = change.value > 0 && change.value <= protocol::kMaxQuota;
+    if (protocol::is_fractional_quota(change.key))
+        return is_positive || change.value > protocol::kMaxQuota ? nullptr
+                                                                 : "a quota must be greater than 0";
+    const bool is_count = is_positive && std::floor(change.value) == change.value;
+    return is_count ? nullptr : "a quota must be a whole number of at least 1";
+}
+
+// Adds all changes of one entity to `edits`, or none of them.
+AlteredQuota alter_quota(const Guard* guard, const AccessState& state, const AlterableQuota& quota,
+                         AccessChange& edits) {
+    QuotaKey key;
+    if (const char* const fault = parse_entity(quota.entity, key))
+        return {ErrorCode::kInvalidRequest, fault, quota.entity};
+    protocol::QuotaValues values;
+    if (const auto edited = edits.quotas.find(key); edited != edits.quotas.end())
+        values = edited->second;
+    else if (const StoredQuota* const stored = state.find_quota(key))
+        values = stored->values;
+    for (const QuotaChange& change : quota.changes) {
+        if (const char* const fault = fault_of(key, change))
+            return {ErrorCode::kInvalidRequest, fault, quota.entity};
+        values.erase(change.key);
+        if (!change.removes) values[change.key] = std::min(change.value, protocol::kMaxQuota);
+    }
+    if (guard != nullptr)
+        if (const Status storable = guard->store()->check_storable(key, values); !storable)
+            return {ErrorCode::kInvalidRequest, storable.error().message, quota.entity};
+    edits.quotas[key] = std::move(values);
+    return {.entity = quota.entity};
+}
+
+// Returns the error that Kafka reports for these filters, if any.
+std::pair<ErrorCode, const char*> check_filters(const std::vector<QuotaFilter>& filters) {
+    std::set<std::string> types;
+    for (const auto& [type, match_type, match] : filters) {
+        if (type.empty() || !types.insert(type).second)
+            return {ErrorCode::kInvalidRequest, "each quota filter needs its own entity type"};
+        if (type != kUserEntity && type != kClientIdEntity && type != "ip")
+            return {ErrorCode::kUnsupportedVersion,
+                    "the entity type of a quota filter must be user, client-id or ip"};
+        if (match_type < kExactName || match_type > kAnyName ||
+            (match_type == kExactName && !match))
+            return {ErrorCode::kInvalidRequest,
+                    "a quota filter must match a name, the default, or any name"};
+    }
+    if (types.contains("ip") && types.size() > 1)
+        return {ErrorCode::kInvalidRequest,
+                "a quota filter for ip cannot be combined with one for user or client-id"};
+    return {ErrorCode::kNone, nullptr};
+}
+
+bool passes(const DescribeClientQuotasRequest& request, const QuotaKey& key) {
+    if (request.is_strict && request.filters.size() != (key.user && key.client_id ? 2U : 1U))
+        return false;
+    return std::ranges::all_of(request.filters, [&](const QuotaFilter& filter) {
+        const auto& name = filter.type == kUserEntity ? key.user : key.client_id;
+        if (filter.type == "ip" || !name) return false;
+        return filter.match_type == kAnyName ||
+               (filter.match_type == kDefaultName ? name->empty() : filter.match == name);
+    });
+}
+
+DescribedQuota describe_quota(const StoredQuota& quota) {
+    DescribedQuota described;
+    const auto add_part = [&](const char* type, const std::optional<std::string>& name) {
+        if (name) described.entity.push_back({type, name->empty() ? std::nullopt : name});
+    };
+    add_part(kUserEntity, quota.entity.user);
+    add_part(kClientIdEntity, quota.entity.client_id);
+    for (const auto& [key, value] : quota.values) described.values.push_back({key, value});
+    return described;
 }
 
 }  // namespace
@@ -118,14 +199,14 @@ void handle(const Context& context, DescribeUserScramCredentialsRequest request,
         response.error = ErrorCode::kClusterAuthorizationFailed;
         return call.answer(response);
     }
-    const auto book = book_of(context);
+    const auto state = stored_access(context);
     std::vector<UserName> users = std::move(request.users).value_or(std::vector<UserName>());
     if (users.empty())
-        for (const auto& [name, secrets] : book->secrets) users.push_back({name});
+        state->users.for_each([&](const StoredUser& user) { users.push_back({user.name}); });
     for (const auto& [name] : users) {
         DescribedUser user{name};
         for (std::size_t i = 0; i < kNumberedHashes.size(); ++i)
-            if (const auto secret = book->secret(name, kNumberedHashes[i]))
+            if (const auto secret = state->secret(name, kNumberedHashes[i]))
                 user.secrets.push_back(
                     {static_cast<std::int8_t>(i + 1), static_cast<std::int32_t>(secret->rounds)});
         const bool is_in_file =
@@ -154,10 +235,10 @@ void handle(const Context& context, AlterUserScramCredentialsRequest request, Ca
     for (auto& [user, change] : changes)
         change.is_in_file = context.guard != nullptr && context.guard->file_users().contains(user);
     edit_book(context, std::move(call), Operation::kAlter,
-              [changes = std::move(changes)](AccessBook& book) {
+              [changes = std::move(changes)](const AccessState& state, AccessChange& edits) {
                   AlterUserScramCredentialsResponse response;
                   for (const auto& [user, change] : changes)
-                      response.results.push_back(change_user(book, user, change));
+                      response.results.push_back(change_user(state, edits, user, change));
                   return response;
               });
 }
@@ -166,44 +247,32 @@ void handle(const Context& context, DescribeClientQuotasRequest request, Call ca
     if (!call.asker.may(Operation::kDescribeConfigs, Resource::kCluster))
         return call.answer(
             DescribeClientQuotasResponse{.error = ErrorCode::kClusterAuthorizationFailed});
-    const auto is_meant = [&](const std::string& user) {
-        if (request.filters.size() != 1) return request.filters.empty() && !request.is_strict;
-        const QuotaFilter& filter = request.filters[0];
-        return filter.type == "user" &&
-               (filter.match_type == 2 || filter.match.value_or("") == user);
-    };
+    if (const auto [error, why] = check_filters(request.filters); error != ErrorCode::kNone)
+        return call.answer(DescribeClientQuotasResponse{.error = error, .error_message = why});
+    QuotaKey first;  // The entries of one user are adjacent.
+    for (const QuotaFilter& filter : request.filters)
+        if (filter.type == kUserEntity && filter.match_type == kExactName)
+            first = normalize({filter.match});
     std::vector<DescribedQuota> entries;
-    const auto book = book_of(context);
-    for (const auto& [user, limits] : book->limits) {
-        if (!is_meant(user)) continue;
-        entries.push_back({{{"user", user.empty() ? std::nullopt : std::optional(user)}}});
-        for (const auto& [key, value] : limits)
-            entries.back().values.push_back({key, static_cast<double>(value)});
-    }
+    stored_access(context)->quotas.scan(
+        [&](const StoredQuota& quota) { return quota.normalized < first; },
+        [&](const StoredQuota& quota) {
+            if (passes(request, quota.entity)) entries.push_back(describe_quota(quota));
+            return !first.user || quota.normalized.user == first.user;
+        });
     call.answer(DescribeClientQuotasResponse{.entries = std::move(entries)});
 }
 
 void handle(const Context& context, AlterClientQuotasRequest request, Call call) {
-    edit_book(
-        context, std::move(call), Operation::kAlterConfigs,
-        [request = std::move(request)](AccessBook& book) {
-            AlterClientQuotasResponse response;
-            for (const AlterableQuota& quota : request.entries) {
-                const char* const fault = fault_of(quota);
-                response.results.push_back({.entity = quota.entity});
-                if (fault != nullptr)
-                    response.results.back() = {ErrorCode::kInvalidRequest, fault, quota.entity};
-                if (fault != nullptr || request.validate_only) continue;
-                auto& limits = book.limits[quota.entity[0].name.value_or("")];
-                for (const QuotaChange& change : quota.changes) {
-                    limits.erase(change.key);
-                    if (!change.removes)
-                        limits[change.key] = static_cast<std::uint64_t>(change.value);
-                }
-            }
-            std::erase_if(book.limits, [](const auto& user) { return user.second.empty(); });
-            return response;
-        });
+    edit_book(context, std::move(call), Operation::kAlterConfigs,
+              [guard = context.guard, request = std::move(request)](const AccessState& state,
+                                                                    AccessChange& edits) {
+                  AlterClientQuotasResponse response;
+                  for (const AlterableQuota& quota : request.entries)
+                      response.results.push_back(alter_quota(guard, state, quota, edits));
+                  if (request.validate_only) edits = {};
+                  return response;
+              });
 }
 
 }  // namespace walrus::node::kafka

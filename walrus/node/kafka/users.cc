@@ -8,6 +8,7 @@
 
 #include "walrus/base/bytes.h"
 #include "walrus/base/text.h"
+#include "walrus/node/access/access_state.h"
 
 namespace walrus::node::kafka {
 namespace {
@@ -104,7 +105,7 @@ std::optional<protocol::ScramSecret> Admission::secret(const std::string& user,
     if (const auto found = all.find({user, hash}); found != all.end()) return found->second;
     const auto first = all.lower_bound({user, {}});
     const bool is_in_file = first != all.end() && first->first.first == user;
-    return is_in_file || guard == nullptr ? std::nullopt : guard->book()->secret(user, hash);
+    return is_in_file || guard == nullptr ? std::nullopt : guard->stored()->secret(user, hash);
 }
 
 }  // namespace walrus::node::kafka

@@ -23,6 +23,7 @@ public:
         if (call_.slot) call_.answer(response);
     }
     const Asker& asker() const { return call_.asker; }
+    const std::shared_ptr<RequestMeter>& meter() const { return call_.meter; }
 
     Response response = {};
 

@@ -67,6 +67,7 @@ public:
         if (pace_ && !pace_->take(caller_->name(), kind_of(puts_, gets_), frame.size()))
             return slot.close(
                 {.head = protocol::encode_text_error("too many connections, try again later")});
+        const RequestMeter::Timer timer(pace_ ? pace_->meter() : nullptr);
         const auto request = protocol::parse_text_request(frame);
         // It would take a record that nobody gets.
         if (gone_ && request && request->command == protocol::TextCommand::kGet) return slot.skip();

@@ -34,6 +34,7 @@ set(programs
   cluster_test
   cluster_tls_test
   compacted_topics_test
+  compression_test
   configs_test
   containers_test
   data_directories_test
@@ -49,6 +50,7 @@ set(programs
   kafka_python_test
   kcat_test
   keeping_test
+  leader_hints_test
   limits_test
   memory_budget_test
   migrate_test
@@ -75,6 +77,7 @@ set(programs
   ../oauth/oauth_test
   ../operations/concurrent_copies_test
   ../operations/stale_broker_test
+  ../operations/tenants_test
   ../objectstore/checkpoints_test
   ../objectstore/credentials_test
   ../objectstore/file_store_test

@@ -93,17 +93,17 @@ class Authentication(SecurityCase):
 class Authorization(SecurityCase):
     def setUp(self):
         super().setUp()
-        self.start_cluster(wal_file_bytes=8 << 20)  # Smaller files lower the limit on ACLs.
+        self.start_cluster(wal_file_bytes=8 << 20)  # Smaller files limit the ACLs of a request.
         self.topic, self.admin = self.topic_with_record(), as_user("admin")
         self.acls = self.write_file("acls", "super admin\n")
         self.cluster.reload(client_authentication="allowed", acl_file=self.acls,
                             users_file=self.users_file("admin", "alice"))
 
     def test_a_prefixed_acl_replaces_those_that_fill_the_metadata(self):
-        acls = []
+        acls, operations = [], "read,write,create,delete,alter,describe"
         while all(limit["state"] == "ok" for limit in self.cluster.first.page("node")["limits"]):
             topics = ",".join(f"payroll-{len(acls)}-{number:0230}" for number in range(100))
-            acls.append(f"allow alice read topic:{topics}")
+            acls.append(f"allow {'a' * 1000} {operations} topic:{topics}")
             self.cli(f"{self.admin} acls add {acls[-1]}")
         self.expect_finding("'security_metadata_bytes'.*use prefixed ACLs", options=self.admin)
         self.cli(f"{self.admin} acls add allow alice read topic:payroll-*")

@@ -13,6 +13,7 @@ from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, TopicPartiti
 from confluent_kafka.admin import AdminClient
 
 from lib.committed import committed_offset
+from lib.waiting import until
 from lib.walrusd_process import PATIENCE_S, Walrusd
 
 ARCHIVES = sorted((Path(__file__).resolve().parents[1] / "released").glob("*/features.txz"))
@@ -42,6 +43,10 @@ class ReleasedFeatures(unittest.TestCase):
         environment = {**self.server.cli_environment(), "WALRUS_ADMIN_TOKEN": TOKEN}
         return subprocess.check_output([os.environ["WALRUS_CLI"], *words], env=environment,
                                        text=True, timeout=PATIENCE_S)
+
+    def cluster_version(self) -> int:
+        metrics = self.server.get("/metrics")
+        return int(metrics.partition("\nwalrus_cluster_version ")[2].split()[0])
 
     def read(self, topic, login=None):
         consumer = Consumer({"bootstrap.servers": self.server.kafka, "group.id": "billing",
@@ -75,6 +80,12 @@ class ReleasedFeatures(unittest.TestCase):
         for archive in ARCHIVES:
             with self.subTest(archive.parent.name):
                 self.start(archive, "data")
+                self.compare()
+                # This quota needs cluster version 8, where it moves users and ACLs to pages.
+                until("the upgrade", lambda: self.cluster_version() >= 8)
+                self.cli("quotas", "set", "--client-id", "billing", "--produce", "1MiB")
+                self.server.kill()
+                self.server.start()
                 self.compare()
 
     def test_the_backup_restores(self):

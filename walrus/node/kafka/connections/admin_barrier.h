@@ -84,8 +84,10 @@ Status handle_on_current_metadata(const Context& context, wire::RequestFrame fra
     auto execute = [context, body, request,
                     waiting = share(std::move(call))](const Status& status) {
         if (context.alive.expired()) return;
-        if (context.guard != nullptr) context.guard->catch_up();
-        if (status) return handle(context, std::move(*request), std::move(*waiting));
+        const bool is_current =
+            status && (context.guard == nullptr || context.guard->catch_up_fully());
+        const RequestMeter::Timer timer(waiting->meter);
+        if (is_current) return handle(context, std::move(*request), std::move(*waiting));
         if constexpr (requires { not_executed(std::declval<const Request&>()); })
             waiting->answer(not_executed(*request));
         else if constexpr (administers_groups(Request::kKey))

@@ -169,7 +169,7 @@ void KafkaConnection::on_frame(Bytes frame, net::ReplySlot slot) {
         return finish_step(sasl_.step(frame, service_.loop.now_ms()), {.slot = std::move(slot)},
                            true);
     const Result<RequestFrame> request = parse_request_frame(frame);
-    Call call{.slot = std::move(slot)};
+    Call call{.slot = std::move(slot), .listener = origin_.listener};
     if (!request) {
         service_.report_malformed(origin_.peer, request.error().message);
         return call.slot.close();
@@ -180,11 +180,14 @@ void KafkaConnection::on_frame(Bytes frame, net::ReplySlot slot) {
     const bool is_open_to_strangers = Sasl::is_open_to_strangers(request->key());
     if (!is_open_to_strangers && !has_session()) return call.slot.close();
     if (caller_ != nullptr && !is_open_to_strangers) {
+        const auto client_id = request->client_id ? std::string_view(*request->client_id) : "";
         if (!identify() ||
-            !throttle_->charge_request(caller_->name(), request->key(), frame.size()))
+            !throttle_->charge_request(caller_->name(), client_id, request->key(), frame.size()))
             return call.slot.close();
-        if (!service_.guard->book()->limits.empty()) call.throttle = throttle_;
+        if (service_.guard->has_quotas()) call.throttle = throttle_;
+        call.meter = throttle_->meter();
     }
+    const RequestMeter::Timer timer(call.meter);
     ++service_.counters.requests[static_cast<std::size_t>(request->api_key)];
     if (is_client_gone_ && only_reads(request->key())) return call.slot.skip();
     const Status status = dispatch(frame, *request, call);
@@ -223,15 +226,17 @@ void KafkaConnection::run_on_main_loop(Bytes bytes, const RequestFrame& frame, C
     shared.mesh.send(
         service_.number, 0,
         [&service = service_, origin = origin_, copy = std::string(as_text(bytes)),
-         ticket = forwarded_.add(std::move(call.slot)),
+         ticket = forwarded_.add(std::move(call.slot)), meter = call.meter,
          until_ms = throttle_ms == 0 ? 0 : service_.loop.now_ms() + throttle_ms] {
+            const RequestMeter::Timer timer(meter);
             const RequestFrame parsed = parse_request_frame(as_bytes(copy)).value();
             service.shared.main_loop_requests->execute(
                 origin, parsed,
                 {.slot = {std::make_shared<ForwardedReply>(service, origin.connection), ticket},
                  .version = parsed.version,
                  .correlation_id = parsed.correlation_id,
-                 .remote_throttle = {&service.shared.parts.loop, until_ms}});
+                 .remote_throttle = {&service.shared.parts.loop, until_ms},
+                 .meter = meter});
         });
 }
 

@@ -47,6 +47,13 @@ void plan_acl_and_quota(Routine& routine, const std::string& name) {
         admin,
         wire::AlterClientQuotasRequest{
             {{{{"user", user}}, {{"producer_byte_rate", 4'000}, {"consumer_byte_rate", 8'000}}}}});
+    // This entity takes precedence.  It is rejected below cluster version 8.
+    wire::AlterableQuota per_client{{{"user", user}, {"client-id"}},
+                                    {{"producer_byte_rate", 3'000},
+                                     {"request_percentage", 0.5},
+                                     {"controller_mutation_rate", 2}}};
+    if (routine.cluster().context().one_in(2))
+        routine.inspect(admin, wire::AlterClientQuotasRequest{{per_client}});
     routine.inspect(admin, wire::DescribeClientQuotasRequest());
     routine.await(client, read, "a throttled consumer gets no response", kHasSucceeded, {8});
     routine.await(client, write, "a quota has no effect",
@@ -55,6 +62,8 @@ void plan_acl_and_quota(Routine& routine, const std::string& name) {
     routine.change(admin, wire::AlterClientQuotasRequest{{{{{"user", user}},
                                                            {{"producer_byte_rate", 0, true},
                                                             {"consumer_byte_rate", 0, true}}}}});
+    for (wire::QuotaChange& change : per_client.changes) change.removes = true;
+    routine.change(admin, wire::AlterClientQuotasRequest{{per_client}});
     routine.change(admin, wire::DeleteAclsRequest{{filter}});
     routine.await(client, write, "a deleted ACL still has an effect",
                   [](ErrorCode error, const auto&) { return error == kDenied; }, {3});

@@ -1,0 +1,170 @@
+#!/usr/bin/python3
+"""Many users and ACLs, and the quotas of client ids, on three secured brokers with three loops."""
+
+import base64
+import hashlib
+import hmac
+import json
+import os
+import struct
+import subprocess
+import unittest
+from collections.abc import Iterable
+
+from lib.kafka_wire import CREATE_TOPICS, METADATA, PRODUCE, Wire, batch, metadata, produce, text
+from lib.one_and_three import TOLERATE_PAUSES
+from lib.server_case import ClusterCase
+from lib.waiting import PATIENCE_S, until
+from lib.walrusd_process import Walrusd
+
+SASL_HANDSHAKE, CREATE_ACLS, SASL_AUTHENTICATE, ALTER_USERS = 17, 30, 36, 51
+UNKNOWN_TOPIC, TIMED_OUT, TOPIC_DENIED, QUOTA_EXCEEDED = 3, 7, 29, 89
+TOKEN, SALT = "a-token-for-the-admin-listener", b"sixteen bytes..."
+SALTED = hashlib.pbkdf2_hmac("sha256", b"secret", SALT, 4096)
+
+
+def compact(data: bytes) -> bytes:
+    return bytes([len(data) + 1]) + data
+
+
+def throttle_ms(response: bytes, position: int = 0) -> int:
+    return struct.unpack_from(">i", response, position)[0]
+
+
+def log_in(client: Wire, user: str) -> bool:
+    """Authenticates with SCRAM-SHA-256."""
+    def step(message: str) -> bytes:
+        return client.ask(SASL_AUTHENTICATE, 0, struct.pack(">i", len(message)) + message.encode())
+
+    client.ask(SASL_HANDSHAKE, 1, text("SCRAM-SHA-256"))
+    first = f"n={user},r=nonce"
+    challenge = step("n,," + first)[8:].decode()
+    last = "c=biws," + challenge.split(",")[0]
+    key = hmac.digest(SALTED, b"Client Key", "sha256")
+    signature = hmac.digest(hashlib.sha256(key).digest(), f"{first},{challenge},{last}".encode(),
+                            "sha256")
+    proof = base64.b64encode(bytes(a ^ b for a, b in zip(key, signature)))
+    return step(f"{last},p={proof.decode()}")[:2] == b"\0\0"
+
+
+def topic_of(number: int) -> str:
+    return f"production.payments.settlement-events.europe-west.{number}.v1"
+
+
+class Tenants(ClusterCase):
+    """The operator is ANONYMOUS.  ACL number N lets user number N % USERS read one topic."""
+
+    ACLS, USERS = 12_000, 1_000  # They exceed the limit on the body of an admin request.
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.flags = ("--acl-file=" + self.write("acls", "super ANONYMOUS\n"), "--loops=3",
+                      "--client-login=allowed", "--client-users=" + self.write("users", ""),
+                      "--admin-token-file=" + self.write("token", TOKEN), TOLERATE_PAUSES)
+        for number in (1, 2, 3):
+            self.node(number, *self.flags)
+
+    def cli(self, words: str, server: Walrusd | None = None) -> str:
+        environment = {**(server or self.nodes[1]).cli_environment(), "WALRUS_ADMIN_TOKEN": TOKEN}
+        return subprocess.check_output([os.environ["WALRUS_CLI"], *words.split()], env=environment,
+                                       text=True, timeout=PATIENCE_S)
+
+    def change(self, broker: int, api: int, body: bytes, error_at: int) -> None:
+        with Wire(self.nodes[broker].kafka) as operator:
+            def attempt() -> bool:
+                response = operator.ask(api, 0, body)
+                error = struct.unpack_from(">h", response, error_at)[0]
+                self.assertIn(error, (0, TIMED_OUT), response[:300])
+                return error == 0
+            until(f"request {api}", attempt)
+
+    def add_users(self, numbers: Iterable[int]) -> None:
+        names = sorted(f"user-{number}".encode() for number in numbers)
+        credential = struct.pack(">bi", 1, 4096) + compact(SALT) + compact(SALTED) + b"\0"
+        body = bytes([0, 1, len(names) + 1]) + b"".join(compact(n) + credential for n in names)
+        self.change(2, ALTER_USERS, body + b"\0", 7 + len(names[0]))
+
+    def add_acls(self, numbers: range) -> None:
+        acls = (b"\2" + text(topic_of(number)) + text(f"User:user-{number % self.USERS}") +
+                text("*") + b"\3\3" for number in numbers)
+        self.change(numbers[0] % 3 + 1, CREATE_ACLS,
+                    struct.pack(">i", len(numbers)) + b"".join(acls), 8)
+
+    def connect(self, address: str, user: int) -> Wire:
+        def attempt() -> Wire | None:
+            client = self.enterContext(Wire(address))
+            return client if log_in(client, f"user-{user}") else None
+        return until(f"user {user} at {address}", attempt)
+
+    def may_see(self, client: Wire, number: int) -> bool:
+        error = client.topic_error(topic_of(number).encode(), may_create=False)
+        self.assertIn(error, (UNKNOWN_TOPIC, TOPIC_DENIED))
+        return error == UNKNOWN_TOPIC
+
+    def expect_access(self, server: Walrusd) -> None:
+        client = self.connect(server.kafka, 0)
+        self.assertEqual([self.may_see(client, n * self.USERS) for n in range(3)],
+                         [False, False, True])
+        client = self.connect(server.kafka, (self.ACLS - 1) % self.USERS)
+        self.assertEqual([self.may_see(client, self.ACLS - n) for n in (1, 2)], [True, False])
+
+    def test_many_acls_and_users_survive_a_crash_and_a_backup(self) -> None:
+        for first in range(0, self.USERS, 100):
+            self.add_users(range(first, first + 100))
+        for first in range(0, self.ACLS, 500):
+            self.add_acls(range(first, first + 500))
+        clients = [self.connect(node.kafka, 0) for node in 3 * list(self.nodes.values())]
+        until("the ACLs", lambda: all(self.may_see(client, self.USERS) for client in clients))
+        self.cli(f"acls remove allow user-0 read topic:{topic_of(0)}")
+        self.cli(f"acls add deny * all topic:{topic_of(self.USERS)[:-1]}*")
+        until("the deny", lambda: not any(self.may_see(client, self.USERS) for client in clients))
+        self.cli("quotas set user-1 --client-id * --request-percentage 12.5")
+
+        for node in self.nodes.values():
+            node.kill()
+        for node in self.nodes.values():
+            node.start(wait=False)
+        for node in self.nodes.values():
+            node.wait_until_ready()
+            self.expect_access(node)
+
+        self.cli(f"backup {self.directory}/backup")
+        restored = self.start(*self.flags, data_dir=f"{self.directory}/restored")
+        self.cli(f"restore {self.directory}/backup", restored)
+        self.expect_access(restored)
+        for noun, count in ("acls", self.ACLS), ("users", self.USERS), ("quotas", 1):
+            listed = self.cli(f"{noun} list", restored)
+            self.assertEqual(listed.count("\n"), count + 1)
+            self.assertTrue(listed == self.cli(f"{noun} list"), noun)
+
+    def test_quotas_of_a_client_id_hold_on_all_loops(self) -> None:
+        self.add_users((0, 1))
+        self.cli("acls add allow * all topic:*")
+        self.cli("quotas set --client-id wire --produce 1 --controller-mutation-rate 0.0001")
+        self.cli("quotas set user-1 --client-id * --produce 1GiB --request-percentage 1e-9")
+        self.assertEqual(json.loads(self.cli("-o json quotas list"))[0],
+                         {"name": None, "client_id": "wire",
+                          "quotas": {"controller_mutation_rate": 0.0001, "producer_byte_rate": 1}})
+        self.add_users([2])  # A broker that knows this user also knows the quotas.
+        for number, node in self.nodes.items():
+            self.connect(node.kafka, 2)
+            for turn, user in enumerate((0, 2, 0)):
+                topic = compact(f"t{number}{turn}".encode()) + struct.pack(">ih", 1, 1) + b"\1\1\0"
+                response = self.connect(node.kafka, user).ask(
+                    CREATE_TOPICS, 6, b"\0\2" + topic + struct.pack(">i", 30_000) + b"\0\0")
+                self.assertEqual(response[11] == QUOTA_EXCEEDED, turn > 0, response)
+                self.assertEqual(throttle_ms(response, 1) > 0, turn > 0)
+                # The two users share the quota of the client id, so their debts add up.
+                records = produce("missing", batch(b"x" * 10_000))
+                response = self.connect(node.kafka, user).ask(PRODUCE, 7, records)
+                self.assertGreater(throttle_ms(response, -4), turn * 10_000_000 + 5_000_000)
+            client = self.connect(node.kafka, 1)
+            self.assertEqual(throttle_ms(client.ask(PRODUCE, 7, records), -4), 0)
+            until("throttling for the time of requests",
+                  lambda: throttle_ms(client.ask(METADATA, 4, metadata("missing", False))))
+        self.cli("quotas delete --client-id wire")
+        self.assertNotIn("wire", self.cli("quotas list"))
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
