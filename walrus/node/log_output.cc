@@ -44,12 +44,11 @@ std::string format_log_line(LogFormat format, std::uint64_t wall_ms, std::uint32
     if (format == LogFormat::kLogfmt)
         return fmt::format("ts={} level={} node={} msg=\"{}\"\n", timestamp(wall_ms),
                            log_level_name(level), node_id, escaped(message));
-    using Json = nlohmann::ordered_json;
-    const Json line = {{"ts", timestamp(wall_ms)},
-                       {"level", log_level_name(level)},
-                       {"node", node_id},
-                       {"msg", message}};
-    return line.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
+    const nlohmann::ordered_json line = {{"ts", timestamp(wall_ms)},
+                                         {"level", log_level_name(level)},
+                                         {"node", node_id},
+                                         {"msg", message}};
+    return line.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace) + "\n";
 }
 
 Result<LogSink> make_log_sink(const Config& config, Clock& clock) {
