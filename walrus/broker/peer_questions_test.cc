@@ -20,6 +20,25 @@ TEST_F(PeerQuestions, LiveLeadersAreConfirmedWithoutAPauseAndADeadOneIsNot) {
     EXPECT_EQ(are_alive, false);
 }
 
+TEST_F(PeerQuestions, ALeaderIsConfirmedOnlyOnceItKnowsANewTopic) {
+    const cluster::NodeId controller = world_.controller();
+    const cluster::NodeId asked = controller % 3 + 1;
+    const cluster::NodeId lagging = asked % 3 + 1;
+    world_.network().set_delay_ms(1);
+    world_.network().cut(controller, lagging);
+    ASSERT_TRUE(world_.create(asked, {.name = "t"}));
+    for (const bool is_known : {false, true}) {
+        ASSERT_EQ(world_.member(lagging).state().find_topic("t") != nullptr, is_known);
+        std::optional<bool> is_confirmed;
+        world_[asked].confirm_leaders({static_cast<BrokerId>(lagging)},
+                                      [&](bool result) { is_confirmed = result; });
+        ASSERT_TRUE(world_.run_until([&] { return is_confirmed.has_value(); }));
+        EXPECT_EQ(is_confirmed, is_known);
+        world_.network().heal(controller, lagging);
+        world_.run_for(3'000);
+    }
+}
+
 TEST_F(PeerQuestions, EveryBrokerDescribesTheQuorumAndTheProducersOfItsReplicas) {
     make("t");
     const Transactor who = init("open");

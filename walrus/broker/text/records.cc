@@ -225,6 +225,14 @@ void ClusterRecords::answer(const AddPartitionsCall& call,
 
 void ClusterRecords::answer(const HighWatermarksCall& call,
                             const std::function<void(std::string)>& done) {
+    // A call without partitions comes from a LeaderProbe.  Its client will come here next, and must
+    // find the topics and the leadership that the other broker has described.
+    if (call.partitions.empty() && core_.member != nullptr)
+        return core_.member->read_barrier(
+            [this, done, alive = std::weak_ptr(core_.alive)](const Status& caught_up) {
+                if (caught_up && !alive.expired() && core_.member != nullptr)
+                    done(encode_answer(HighWatermarksAnswer()));
+            });
     HighWatermarksAnswer led;
     for (const cluster::TopicId id : call.partitions) {
         const ClusterPartitionView* const partition = find_partition_(id);
