@@ -1,7 +1,6 @@
 #include "walrus/broker/cluster_broker.h"
 
 #include <algorithm>
-#include <charconv>
 #include <limits>
 #include <utility>
 
@@ -32,19 +31,6 @@ std::string hex(std::uint64_t value) {
 }
 
 // "host:port" or "[::1]:port"; a port that cannot be read is 0.
-BrokerAddress address_of(cluster::NodeId id, std::string_view text) {
-    BrokerAddress address{.id = static_cast<BrokerId>(id)};
-    const std::size_t colon = text.rfind(':');
-    std::string_view host = text.substr(0, colon);
-    if (host.size() >= 2 && host.front() == '[' && host.back() == ']')
-        host = host.substr(1, host.size() - 2);
-    address.kafka_host = host;
-    if (colon == std::string_view::npos) return address;
-    const std::string_view port = text.substr(colon + 1);
-    std::from_chars(port.data(), port.data() + port.size(), address.kafka_port);
-    return address;
-}
-
 std::vector<BrokerId> broker_ids(const std::vector<cluster::NodeId>& nodes) {
     std::vector<BrokerId> ids;
     for (const cluster::NodeId node : nodes) ids.push_back(static_cast<BrokerId>(node));
@@ -167,6 +153,7 @@ void ClusterBroker::topic_changed(cluster::TopicId id) {
     if (is_first || topic == nullptr) topic_admin_->update(id);
     if (topic != nullptr) reassignments_.update(*topic);
     records_.topic_changed(id);
+    if (topic != nullptr && remote_storage_ != nullptr) remote_storage_->partition_changed(*topic);
     share_groups_->sessions().topic_changed(id);
 }
 
@@ -336,7 +323,8 @@ ClusterDescription ClusterBroker::cluster() const {
     for (const auto& [id, node] : core_.state().data().nodes) {
         if (node.state == cluster::NodeState::kRemoved) continue;
         log.addresses.emplace_back(static_cast<BrokerId>(id), node.peer_address);
-        BrokerAddress& address = cluster.brokers.emplace_back(address_of(id, node.kafka_address));
+        BrokerAddress& address = cluster.brokers.emplace_back(
+            broker_address(static_cast<BrokerId>(id), node.kafka_address));
         const std::string_view rack = rack_of(core_.state().data(), id);
         if (!rack.empty()) address.rack = rack;
         // Without a controller, the metadata cannot record that a broker is down.

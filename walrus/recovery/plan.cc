@@ -190,6 +190,8 @@ private:
             is_certain = is_certain && (stored.is_companion() || end <= partition->last().base);
             begin = uploaded;
         }
+        if (log != nullptr && begin < std::min(end, log->end()))
+            report_.has_losses_in_checkpoints = true;
         add_range(report_.losses, *partition, begin, end, is_certain);
     }
 

@@ -29,6 +29,8 @@ struct Report {
     std::uint64_t lowered_min_in_sync = 0;        // These two count partitions.
     std::uint64_t cleared_assignments = 0;
     std::uint64_t aborted_transactions = 0;
+    // Some lost records were uploaded after an open transaction, so only a restore can read them.
+    bool has_losses_in_checkpoints = false;
 };
 
 }  // namespace walrus::recovery

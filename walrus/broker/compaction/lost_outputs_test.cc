@@ -1,14 +1,24 @@
 // Operators' actions on a compacted partition whose outputs are on a lost broker.
 #include <gmock/gmock.h>
 
+#include <random>
+
 #include "walrus/broker/testing/test_remote.h"
 #include "walrus/cluster/metadata/placement.h"
+#include "walrus/cluster/metadata/topics/replacement_log.h"
 
 namespace walrus::broker {
 namespace {
 
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
+
+std::string incompressible_text() {
+    std::string text(100'000, ' ');
+    std::minstd_rand numbers;  // NOLINT(cert-msc32-c,cert-msc51-cpp)
+    for (char& each : text) each = static_cast<char>('a' + numbers() % 26);
+    return text;
+}
 
 // The topic "t" is compacted, and only broker 3 stores it.
 class LostOutputTest : public ::testing::Test {
@@ -77,6 +87,87 @@ TEST_F(LostOutputTest, TheBucketReplacesALostOutput) {
     EXPECT_THAT(seal(), HasSubstr("compacted records"));
     append_and_compact({"d=1"});
     EXPECT_THAT(cluster_.committed("t"), ElementsAre("b=1", "a=2", "c=1", "d=1"));
+}
+
+TEST_F(LostOutputTest, TheBucketStaysAReplicaDuringTheUploadAfterACompaction) {
+    RemoteCluster::Texts expected{"b=1", "a=2"};
+    for (int i = 0; i < 8; ++i)
+        append_and_compact(
+            {expected.emplace_back(std::to_string(i) + "=" + incompressible_text())});
+    ASSERT_NE(cluster_.checkpoint(), 0U);
+    const std::vector<std::string> earlier = bucket_.names("objects");
+    ASSERT_GT(earlier.size(), 1U);
+    append_and_compact({"b=2"});
+    std::string only_upload;
+    bucket_.store.fault_of = [&](const std::string& key) {
+        using Fault = testing::MemoryObjectStore::Fault;
+        if (!key.starts_with("objects/") || key <= earlier.back()) return Fault::kNone;
+        if (only_upload.empty()) only_upload = key;
+        return key == only_upload ? Fault::kNone : Fault::kRejected;
+    };
+    world_[1].remote_storage()->request_checkpoint([](const auto&) {});
+    world_.run_for(3'000);
+    EXPECT_NE(state().data().remote_log(cluster::replacement_key(partition().id)), nullptr);
+    EXPECT_EQ(cluster::fault_of(state().data()), std::nullopt);
+    lose_broker_3();
+    bucket_.set_down(false);
+    EXPECT_THAT(seal(), HasSubstr("offsets 0 to 10 are kept in the object store"));
+    EXPECT_THAT(decommission(), HasSubstr("was removed"));
+    ASSERT_NE(cluster_.checkpoint(), 0U);
+    EXPECT_TRUE(cluster_.committed("t") == expected);
+    EXPECT_TRUE(RemoteCluster(bucket_.options(0), RestoreRequest(), 1).committed("t") == expected);
+}
+
+TEST_F(LostOutputTest, ACheckpointStartsOverIfAnUncleanSealDiscardsItsSealedRecords) {
+    ASSERT_NE(cluster_.checkpoint(), 0U);
+    append_and_compact({"c=lost"});
+    bucket_.reject("objects/");
+    world_[1].remote_storage()->request_checkpoint([](const auto&) {});
+    ASSERT_TRUE(world_.run_until(
+        [&] { return cluster_.status().checkpoint_progress.starts_with("waiting"); }));
+    const cluster::Index running = state().applied_index();
+    const cluster::Index earlier = cluster_.status().last_checkpoint_index;
+    lose_broker_3();
+    bucket_.set_down(false);
+    EXPECT_THAT(seal(), HasSubstr("offsets 3 to 3 are lost"));
+    ASSERT_TRUE(
+        world_.run_until([&] { return cluster_.status().last_checkpoint_index > earlier; }));
+    EXPECT_GT(cluster_.status().last_checkpoint_index, running);
+}
+
+// The bucket has all records, and only the sealed output is left on the lost broker.
+class UploadedOutputTest : public LostOutputTest {
+protected:
+    void SetUp() override {
+        LostOutputTest::SetUp();
+        ASSERT_NE(cluster_.checkpoint(), 0U);
+        lose_broker_3();
+        ASSERT_TRUE(world_.run_until(
+            [&] { return partition().last().state == cluster::SegmentState::kSealing; }));
+        propose(cluster::UncleanSeal{.key = {partition().id, partition().last().number},
+                                     .expect_epoch = partition().last().epoch,
+                                     .reason = "it is empty"});
+        world_.run_for(1'000);
+    }
+    bool has_output() { return state().topic(partition().compacted.companion)->first().length > 0; }
+};
+
+TEST_F(UploadedOutputTest, ADecommissionKeepsTheLastReplicaIfItsObjectIsCorrupt) {
+    for (const std::string& key : bucket_.names("objects")) bucket_.objects.at(key)[30] ^= 1;
+    EXPECT_THAT(decommission(), HasSubstr("damaged objects"));
+    EXPECT_TRUE(has_output());
+    world_.start(3);
+    world_.run_for(5'000);
+    EXPECT_THAT(cluster_.committed("t"), ElementsAre("b=1", "a=2"));
+}
+
+TEST_F(UploadedOutputTest, ADecommissionWaitsUntilTheBucketIsReadable) {
+    bucket_.set_down(true);
+    EXPECT_THAT(decommission(), ::testing::Not(HasSubstr("was removed")));
+    EXPECT_TRUE(has_output());
+    bucket_.set_down(false);
+    EXPECT_THAT(decommission(), HasSubstr("was removed"));
+    EXPECT_THAT(cluster_.committed("t"), ElementsAre("b=1", "a=2"));
 }
 
 TEST_F(LostOutputTest, AnEmptyOpenSegmentBlocksNeitherAReassignmentNorADecommission) {

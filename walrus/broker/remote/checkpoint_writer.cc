@@ -14,8 +14,10 @@
 #include "walrus/broker/remote/extent_damage.h"
 #include "walrus/broker/remote/object_format.h"
 #include "walrus/cluster/metadata/entry_classes.h"
+#include "walrus/cluster/metadata/output_status.h"
 #include "walrus/cluster/metadata/share_state.h"
 #include "walrus/cluster/metadata/topics/pin.h"
+#include "walrus/cluster/metadata/topics/replacement_log.h"
 #include "walrus/cluster/metadata/topics/topic_lookup.h"
 #include "walrus/cluster/segments/health/cluster_health.h"
 
@@ -181,6 +183,23 @@ void CheckpointWriter::cut() {
 
 // --- partitions ---
 
+void CheckpointWriter::note_losses(const cluster::Topic& stored) {
+    if (manifest_.id == 0 || cluster::is_unused_output(core_.state(), stored)) return;
+    const cluster::Topic& partition =
+        stored.is_companion() ? *cluster::compacted_partition(core_.state(), stored) : stored;
+    const Offset shift = stored.is_companion() ? partition.compacted.base : Offset();
+    for (const auto& [number, segment] : stored.segments) {
+        if (segment.lost_records == 0 || segment.version < cluster::index_of(manifest_.id))
+            continue;
+        const LedPartition view{partition, core_.state().data().remote_log(partition.id)};
+        const Offset lost =
+            std::max(shift + segment.base.value + segment.length, view.stable_uploaded_end());
+        if (lost >= shift + segment.end().value) continue;
+        Offset& first = first_losses_.try_emplace(partition.id, lost).first->second;
+        first = std::min(first, lost);
+    }
+}
+
 void CheckpointWriter::begin_round() {
     damaged_.clear();
     for (const PartitionExtent& each : listed_damage(core_.state()))
@@ -219,7 +238,9 @@ Result<bool> CheckpointWriter::add_partition(CutEntry& entry, PendingTopic& whol
     if (whole.is_deleted) return true;
     const LedPartition view{*topic, data.remote_log(topic->id)};
     CheckpointPartition& partition = entry.partition;
-    if (!entry.is_offline && has_lost_cut(*topic, cut))
+    const auto loss = first_losses_.find(topic->id);
+    if (!entry.is_offline &&
+        (has_lost_cut(*topic, cut) || (loss != first_losses_.end() && loss->second < cut.end)))
         return Error{Errc::kBusy, fmt::format("partition {} has lost records", topic->name)};
     const bool is_uploaded = UploadGoal{cut.stable, cut.end}.is_reached(view) &&
                              (!entry.is_offline || cut.end > view.stable_uploaded_end());
@@ -282,6 +303,9 @@ bool CheckpointWriter::awaits_upload(CutEntry& entry, const LedPartition& view) 
         return false;
     }
     uploaded_sum_ += 1 + view.uploaded_end().value + view.stable_uploaded_end().value;
+    if (const auto* const next =
+            core_.state().data().remote_log(cluster::replacement_key(cut.topic)))
+        uploaded_sum_ += next->end().value + next->stable_end().value;
     if (leader != cluster::kNobody && now_ms >= remind_at_ms_ &&
         reminders_[leader].goals.size() < kGoalsPerReminder)
         reminders_[leader].goals.push_back(
@@ -344,7 +368,11 @@ void CheckpointWriter::end_round() {
 void CheckpointWriter::add_notes(const std::string& next) {
     const auto& notes = core_.state().data().notes;
     auto at = notes.lower_bound(next);
-    for (std::size_t i = 0; i < 10 * kCheckpointStepEntries && at != notes.end(); ++i, ++at)
+    // The ACLs are copied in one step.  Otherwise, a checkpoint could have an allow without the
+    // deny that was created before it.
+    for (std::size_t i = 0; at != notes.end() &&
+                            (i < 10 * kCheckpointStepEntries || at->first.starts_with(kAccessNote));
+         ++i, ++at)
         if (cluster::class_of_entry(at->first).has(cluster::EntryClass::kInCheckpoints))
             append_entry(manifest_.entries, CheckpointNote{at->first, at->second.text});
     if (at == notes.end()) return write_manifest();

@@ -44,6 +44,10 @@ public:
     CheckpointWriter(Parts parts, StatusCallback done);
 
     void start();
+    // Must be called after each change of a partition or of a compaction output.  A later check
+    // could miss an unclean seal, because the leader soon replaces the segment by a copy from the
+    // bucket.
+    void note_losses(const cluster::Topic& stored);
 
 private:
     // Runs a blocking call of the store, and then `then`.
@@ -94,6 +98,8 @@ private:
     std::uint64_t progress_ms_ = 0;  // When that sum has last changed.
     std::map<cluster::TopicId, std::uint64_t> offline_since_ms_;
     std::set<std::pair<cluster::TopicId, cluster::ObjectId>> damaged_;
+    // The first offset of each partition that was lost during this attempt, and before its upload.
+    std::map<cluster::TopicId, Offset> first_losses_;
     CancelScope scope_{*this};
 };
 

@@ -7,11 +7,11 @@
 #include <utility>
 
 #include "walrus/base/coverage_mark.h"
-#include "walrus/base/text.h"
 #include "walrus/broker/mutants.h"
 #include "walrus/broker/outcomes.h"
 #include "walrus/broker/remote/extent_damage.h"
 #include "walrus/broker/remote/lost_ranges.h"
+#include "walrus/cluster/metadata/topics/replacement_log.h"
 
 namespace walrus::broker {
 namespace {
@@ -19,22 +19,6 @@ namespace {
 constexpr std::uint64_t kPassesPerSweep = 12;
 constexpr std::uint64_t kFirstSweepRetryMs = 10'000;
 constexpr std::size_t kObjectsPerScan = 10'000;
-
-// The cleanup entry tells the next controller which checkpoints have kept their objects.
-std::string cleanup_text(std::uint32_t generation, const KeptCheckpoints& kept) {
-    std::string text = fmt::format("{} {}", generation, kept.recent_index);
-    for (const auto& [index, end] : kept.older_ends) text += fmt::format(" {}", index);
-    return text;
-}
-
-KeptCheckpoints parse_cleanup_text(std::uint32_t generation, const std::string& text) {
-    const std::vector<std::string> words = split_words(text);
-    if (words.size() < 2 || leading_number(words[0]) != generation) return {};
-    KeptCheckpoints kept{.recent_index = leading_number(words[1])};
-    for (const std::string& word : std::span(words).subspan(2))
-        kept.older_ends[leading_number(word)] = UINT64_MAX;
-    return kept;
-}
 
 }  // namespace
 
@@ -193,8 +177,10 @@ void Cleaner::replace_missing() {
     cluster::ObjectId example = 0;
     std::string loss;
     for (const auto& [id, log] : core_.state().data().remote_logs) {
-        const cluster::Topic& topic = *core_.topic(id);
-        const Offset irreplaceable_end = lost_ranges_end(core_.state().data(), topic);
+        const cluster::Topic& topic = *core_.topic(cluster::partition_of_log(id));
+        const Offset irreplaceable_end = cluster::is_replacement_key(id)
+                                             ? Offset()
+                                             : lost_ranges_end(core_.state().data(), topic);
         for (const auto& [base, extent] : log.extents) {
             if (!missing_.contains(extent.object)) continue;
             if (loss.empty()) example = extent.object;

@@ -227,7 +227,8 @@ void ExtentCache::fail(Entry& entry, Error error) {
                 Errc::kCorruption,
                 fmt::format("offsets {} to {} of partition {} cannot be read, because the object "
                             "{}/{} is {} ({}); restore the object, or give the records up by "
-                            "deleting those before offset {}",
+                            "deleting those before offset {}; a checkpoint may have them in "
+                            "another object (see `walrus-cli topics restore --help`)",
                             entry.extent.base.value, entry.extent.end.value - 1, partition->name,
                             remote_.store().url(), object_key(entry.extent.object),
                             error.code == Errc::kNotFound ? "missing" : "corrupt", error.message,

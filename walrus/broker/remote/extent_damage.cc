@@ -9,8 +9,9 @@
 #include "walrus/broker/remote/lost_ranges.h"
 #include "walrus/broker/remote/object_format.h"
 #include "walrus/broker/remote/upkeep/suspect_objects.h"
-#include "walrus/cluster/metadata/damage_list.h"
 #include "walrus/cluster/metadata/placement.h"
+#include "walrus/cluster/metadata/topics/damage_list.h"
+#include "walrus/cluster/metadata/topics/replacement_log.h"
 
 namespace walrus::broker {
 namespace {
@@ -81,6 +82,11 @@ void replace_or_list(Core& core, const std::vector<PartitionExtent>& extents) {
     for (const PartitionExtent& each : extents) {
         const cluster::Extent* const extent = current_extent(data, each);
         if (extent == nullptr) continue;
+        if (cluster::is_replacement_key(each.topic)) {
+            if (command.from.size() < kForgottenLogsPerCommand)
+                command.from.try_emplace(each.topic);
+            continue;
+        }
         const cluster::Topic& partition = data.topics.at(each.topic);
         const auto [start, is_new] = replaceable.try_emplace(each.topic);
         if (is_new) start->second = replaceable_start(data, partition);

@@ -197,7 +197,10 @@ Result<Batches> RemoteReader::take(ExtentCache::Entry& entry, const Reading& rea
             rest.remove_prefix(batch->size_bytes());
             if (batch->last_offset() < client_offset(reading.from)) continue;
             const Offset base{static_cast<std::uint64_t>(batch->base_offset())};
-            has_room = base < limit &&
+            // A restore can end inside a gap, and assigns the remaining offsets again.
+            const bool is_cut_gap =
+                batch->record_count() == 0 && batch->last_offset() >= client_offset(limit);
+            has_room = base < limit && !is_cut_gap &&
                        (batches.empty() || bytes + batch->size_bytes() <= reading.max_bytes);
             if (!has_room) break;
             bytes += batch->size_bytes();

@@ -12,6 +12,7 @@
 #include "walrus/broker/remote/partition_cuts.h"
 #include "walrus/broker/remote/topics/history_loader.h"
 #include "walrus/broker/remote/upkeep/bucket_scrubber.h"
+#include "walrus/broker/remote/upkeep/replica_discarder.h"
 #include "walrus/broker/remote/upkeep/rewriter.h"
 #include "walrus/cluster/metadata/topics/pin.h"
 #include "walrus/cluster/segments/health/cluster_health.h"
@@ -57,11 +58,13 @@ void RemoteStorage::controller_changed() {
     cleaner_.reset();
     rewriter_.reset();
     scrubber_.reset();
+    discarder_.reset();
     history_loader_.reset();
     voided_since_ms_.reset();
     backoff_ms_ = retry_at_ms_ = 0;
-    for (const char* activity : {"claim of the bucket", "checkpoint", "cleanup",
-                                 "rewrite of objects", "scrub", "restore of a topic"})
+    for (const char* activity :
+         {"claim of the bucket", "checkpoint", "cleanup", "rewrite of objects", "scrub",
+          "restore of a topic", kDiscardActivity})
         remote_.forget(activity);
 }
 
@@ -108,11 +111,13 @@ void RemoteStorage::tick_controller(const BucketClaim& claim) {
         cleaner_ = std::make_shared<Cleaner>(core_, jobs_, claim);
         rewriter_ = std::make_shared<Rewriter>(core_, jobs_, claim);
         scrubber_ = std::make_shared<BucketScrubber>(core_, checks_, claim);
+        discarder_ = std::make_shared<ReplicaDiscarder>(core_, checks_, claim);
         history_loader_ = std::make_shared<HistoryLoader>(core_, checks_);
     }
     cleaner_->tick();
     if (cleaner_->has_swept()) rewriter_->tick(cleaner_->first_deletable());
     scrubber_->tick();
+    discarder_->tick();
     history_loader_->tick();
     const std::uint64_t now_ms = core_.loop.now_ms();
     if (checkpoint_ != nullptr || is_releasing_pin_ || now_ms < retry_at_ms_ ||
@@ -197,6 +202,8 @@ bool RemoteStorage::is_checkpoint_due() const {
     // After a recovery or a fence, another cluster may have deleted objects of this metadata.
     if (last && cluster::generation_of(last->id) != own_claim()->generation)
         return cleaner_->has_swept();
+    // A restore does not check all objects.
+    if (!last && own_claim()->generation > 1 && !cleaner_->has_swept()) return false;
     // An incomplete copy of the bucket may have been accepted since.
     if (!cleaner_->has_swept() &&
         core_.state().note(kCheckpointProgressNote).text.starts_with("failed: cannot move to"))

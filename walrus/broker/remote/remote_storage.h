@@ -17,6 +17,7 @@
 namespace walrus::broker {
 
 class BucketScrubber;
+class ReplicaDiscarder;
 class HistoryLoader;
 class Rewriter;
 
@@ -30,6 +31,9 @@ public:
     // Waits for the running calls of the store, so the caller should cancel those first.
     void close();
     void controller_changed();
+    void partition_changed(const cluster::Topic& stored) {
+        if (checkpoint_ != nullptr) checkpoint_->note_losses(stored);
+    }
 
     // The requests of the controller.
     void serve(const CutCall& call, std::function<void(std::string)> respond);
@@ -89,6 +93,7 @@ private:
     std::shared_ptr<Cleaner> cleaner_;
     std::shared_ptr<Rewriter> rewriter_;
     std::shared_ptr<BucketScrubber> scrubber_;
+    std::shared_ptr<ReplicaDiscarder> discarder_;
     std::shared_ptr<HistoryLoader> history_loader_;
     bool is_releasing_pin_ = false;
     std::optional<std::uint64_t>

@@ -106,6 +106,20 @@ Result<RestoredCluster> load_checkpoint(objectstore::ObjectStore& store, Checkpo
     return restored;
 }
 
+// Only the newest manifest is certain to have arrived while the cleanup kept its objects.
+Status check_older_checkpoint(objectstore::ObjectStore& store, const RestoredCluster& restored) {
+    const auto missing = missing_objects(store, restored.metadata);
+    if (!missing) return missing.error();
+    if (missing->empty()) return {};
+    return Error{
+        Errc::kInvalidArgument,
+        fmt::format("checkpoint {} needs {} objects that are missing from {}, such as {}; put them "
+                    "back, choose another checkpoint with --restore-checkpoint, or add "
+                    "--restore-with-missing-objects to restore the remaining records",
+                    remote_name(restored.checkpoint), missing->size(), store.url(),
+                    missing->front())};
+}
+
 Result<RestoredCluster> load_requested(objectstore::ObjectStore& store,
                                        const RestoreRequest& request) {
     const auto ids = list_checkpoints(store);
@@ -125,6 +139,8 @@ Result<RestoredCluster> load_requested(objectstore::ObjectStore& store,
                      fmt::format("{} has no checkpoint {}; it has these: {}", store.url(),
                                  remote_name(id), others)};
     Result<RestoredCluster> restored = load_checkpoint(store, id, request.wall_ms);
+    if (restored && id != ids->back() && request.owner != 0 && !request.accepts_missing_objects)
+        WALRUS_RETURN_IF_ERROR(check_older_checkpoint(store, *restored));
     if (restored || !is_unusable(restored.error())) return restored;
     const Errc code = restored.error().code;
     return Error{code == Errc::kNotFound ? Errc::kCorruption : code,

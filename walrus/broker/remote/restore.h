@@ -22,6 +22,8 @@ struct RestoreRequest {
     std::uint64_t wall_ms = 0;
     // If it is set, the restore fails instead of fencing a cluster that is running.
     Pause pause = {};
+    // Unless it is set, a restore with an owner rejects an older checkpoint that lacks objects.
+    bool accepts_missing_objects = false;
 };
 
 struct RestoredCluster {

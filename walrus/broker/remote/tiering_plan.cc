@@ -8,6 +8,7 @@
 #include "walrus/broker/partition/expiry_search.h"
 #include "walrus/broker/topics/cluster_configs.h"
 #include "walrus/broker/topics/topic_config_table.h"
+#include "walrus/cluster/metadata/topics/replacement_log.h"
 #include "walrus/cluster/segments/retention.h"
 
 namespace walrus::broker {
@@ -51,7 +52,8 @@ Offset merge_start(const LedPartition& partition, std::uint64_t object_bytes) {
         const cluster::Extent& extent = at->second;
         if (!extent.is_stable) continue;
         if (extent.base < first_local || extent.batch_bytes >= object_bytes / 4) break;
-        if (newer_bytes + extent.batch_bytes >= object_bytes / 2) return extent.base;
+        // A merge must fit into half an object.  One that is cut short would shorten the log.
+        if (newer_bytes + extent.batch_bytes >= object_bytes / 4) return extent.base;
         if (++count >= kMergeFanIn && extent.batch_bytes <= newer_bytes / 4) start = extent.base;
         newer_bytes += extent.batch_bytes;
     }
@@ -59,13 +61,6 @@ Offset merge_start(const LedPartition& partition, std::uint64_t object_bytes) {
 }
 
 }  // namespace
-
-bool is_outdated_by_compaction(const LedPartition& partition) {
-    const cluster::Topic& topic = partition.topic;
-    return partition.log != nullptr && topic.compacted.companion != 0 &&
-           partition.log->compaction_output != topic.compacted.companion &&
-           !topic.has_remote_history;
-}
 
 bool allows_uploads(const ClusterConfigs& configs, const cluster::TopicConfig& config) {
     return configs.setting(config, kCopyDisableConfig) != "true";
@@ -144,7 +139,7 @@ std::optional<UploadRange> plan_upload(const LedPartition& partition, Offset tie
     UploadRange range{.end = std::min(std::max(tiered_end, goal.end), partition.high_watermark),
                       .takes_unstable = checkpoint.has_value()};
     if (range.end <= start) return std::nullopt;
-    if (is_outdated_by_compaction(partition)) {
+    if (is_outdated_by_compaction(partition.topic, partition.log)) {
         range.from = start;
         return range;
     }
@@ -158,11 +153,24 @@ std::optional<UploadRange> plan_upload(const LedPartition& partition, Offset tie
     return range;
 }
 
+std::optional<UploadRange> plan_replacement(LedPartition partition,
+                                            const cluster::RemoteLog* replacement,
+                                            Offset tiered_end, std::optional<UploadGoal> checkpoint,
+                                            std::uint64_t object_bytes) {
+    if (!checkpoint && tiered_end == Offset()) return std::nullopt;
+    UploadGoal goal = checkpoint.value_or(UploadGoal());
+    goal.stable = std::max(goal.stable, partition.log->stable_end());
+    goal.end = std::max({goal.end, partition.log->end(), partition.topic.compacted.end});
+    partition.log = replacement;
+    return plan_upload(partition, tiered_end, goal, object_bytes);
+}
+
 std::optional<cluster::SegmentNumber> plan_offload(const LedPartition& partition,
                                                    const TieringRules& rules, std::uint64_t wall_ms,
                                                    bool may_take_last) {
     const cluster::Topic& topic = partition.topic;
-    if (!rules.is_tiered || partition.log == nullptr || is_outdated_by_compaction(partition))
+    if (!rules.is_tiered || partition.log == nullptr ||
+        is_outdated_by_compaction(partition.topic, partition.log))
         return std::nullopt;
     // The last sealed segment with records carries the producer state, which a failover needs.
     cluster::SegmentNumber last_with_records = 0;

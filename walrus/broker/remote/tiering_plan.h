@@ -44,10 +44,6 @@ struct LedPartition {
     Offset stable_uploaded_end() const;
 };
 
-// Returns true if the remote log has records that a compaction has removed since.  Later tombstones
-// may be gone as well, so the log cannot be continued.
-bool is_outdated_by_compaction(const LedPartition& partition);
-
 // The remote log must reach `end`, and its stable extents must reach `stable`.
 struct UploadGoal {
     Offset stable = {};
@@ -79,6 +75,13 @@ struct UploadRange {
 std::optional<UploadRange> plan_upload(const LedPartition& partition, Offset tiered_end,
                                        std::optional<UploadGoal> checkpoint,
                                        std::uint64_t object_bytes);
+
+// Like plan_upload(), for a partition whose log a compaction has outdated.  It continues
+// `replacement`, which may be null, until that can take the log's place.
+std::optional<UploadRange> plan_replacement(LedPartition partition,
+                                            const cluster::RemoteLog* replacement,
+                                            Offset tiered_end, std::optional<UploadGoal> checkpoint,
+                                            std::uint64_t object_bytes);
 
 // Returns the first segment to keep, if earlier ones are uploaded and past their local retention.
 // With `may_take_last`, the caller stores the producer state, so no sealed segment has to stay.

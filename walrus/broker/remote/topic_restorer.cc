@@ -32,6 +32,10 @@ Result<TopicSpec> restored_spec(const Core& core, const TopicAdmin& admin,
     if (keeps_replication) spec.replication_factor = config.replication_factor;
     const Result<TopicSpec> fresh =
         admin.resolve({spec.name, spec.partitions, spec.replication_factor});
+    if (!fresh && keeps_replication && admin.resolve({spec.name, spec.partitions}))
+        return Error{fresh.error().code,
+                     fmt::format("{}; add brokers, or choose a lower one with `--config {}=N`",
+                                 fresh.error().message, kReplicationConfig)};
     if (!fresh) return fresh.error();
     for (const ConfigEntry& entry : core.configs.describe(config)) {
         if (is_replaced(entry.name) || entry.name == kReplicationConfig ||
@@ -196,11 +200,13 @@ void restore_topic(Core& core, TopicAdmin& admin, member::Jobs& jobs, const Buck
         return respond(Error{Errc::kResourceExhausted,
                              fmt::format("{} restores are running, which is the limit; retry later",
                                          cluster::kMaxTopicRestores)});
+    const KeptCheckpoints kept =
+        parse_cleanup_text(claim.generation, core.state().note(cluster::kCleanupFenceNote).text);
     auto work = [&remote = *core.options.remote, suspects = suspect_objects(core.state()), claim,
-                 request]() -> Result<FoundTopic> {
+                 kept, request]() -> Result<FoundTopic> {
         WALRUS_RETURN_IF_ERROR(check_ownership(remote.store(), claim));
-        auto stored =
-            find_stored_topic(remote.store(), request.checkpoint, claim.generation, request.topic);
+        auto stored = find_stored_topic(remote.store(), request.checkpoint, claim.generation, kept,
+                                        request.topic);
         if (!stored) return stored.error();
         const Status present = check_topic_objects(remote, *stored, suspects);
         if (!present && present.error().code != Errc::kCorruption) return present.error();

@@ -8,6 +8,7 @@
 #include "walrus/broker/remote/object_commit.h"
 #include "walrus/broker/shards/shard_client.h"
 #include "walrus/cluster/metadata/topics/pin.h"
+#include "walrus/cluster/metadata/topics/replacement_log.h"
 
 namespace walrus::broker {
 namespace {
@@ -86,12 +87,17 @@ std::optional<LedPartition> Uploader::view_of(cluster::TopicId id) const {
 std::optional<UploadRange> Uploader::plan(const LedPartition& partition) const {
     const cluster::TopicConfig& config = partition.topic.config;
     if (!allows_uploads(core_.configs, config)) return std::nullopt;
-    const auto goal = goals_.find(partition.topic.id);
-    return plan_upload(
-        partition,
-        tiering_goal(partition, tiering_rules(core_.configs, config), core_.loop.wall_ms()),
-        goal == goals_.end() ? std::nullopt : std::optional(goal->second),
-        remote_.options().object_bytes);
+    const auto found = goals_.find(partition.topic.id);
+    const auto goal = found == goals_.end() ? std::nullopt : std::optional(found->second);
+    const Offset tiered_end =
+        tiering_goal(partition, tiering_rules(core_.configs, config), core_.loop.wall_ms());
+    const std::uint64_t object_bytes = remote_.options().object_bytes;
+    if (!is_outdated_by_compaction(partition.topic, partition.log) ||
+        core_.state().cluster_version() < cluster::kClusterVersion8)
+        return plan_upload(partition, tiered_end, goal, object_bytes);
+    const cluster::RemoteLog* const replacement =
+        core_.state().data().remote_log(cluster::replacement_key(partition.topic.id));
+    return plan_replacement(partition, replacement, tiered_end, goal, object_bytes);
 }
 
 void Uploader::set_goal(cluster::TopicId id, UploadGoal goal) {
@@ -160,7 +166,7 @@ void Uploader::visit(const cluster::Topic& topic) {
         core_.trims->add({.topic = topic.id}, [](const Status&) {});
     if (claim_) recaller_.visit(topic, *claim_);
     // No checkpoint will replace the records that a compaction has removed.
-    if (claim_ && is_outdated_by_compaction({topic, data.remote_log(topic.id)}) &&
+    if (claim_ && is_outdated_by_compaction(topic, data.remote_log(topic.id)) &&
         (remote_.options().checkpoint_interval_ms == 0 ||
          !allows_uploads(core_.configs, topic.config)) &&
         !goals_.contains(topic.id) && lost_ranges_end(data, topic) == Offset())
@@ -315,7 +321,9 @@ void Uploader::finish(const std::vector<cluster::TopicId>& partitions,
                       Result<cluster::ObjectId> object) {
     for (const cluster::TopicId id : partitions) {
         uploading_.erase(id);
-        const cluster::RemoteLog* const log = core_.state().data().remote_log(id);
+        const cluster::RemoteLog* log =
+            core_.state().data().remote_log(cluster::replacement_key(id));
+        if (log == nullptr) log = core_.state().data().remote_log(id);
         if (!object || (log != nullptr && log->extents.rbegin()->second.object == *object))
             consider(id);
         else

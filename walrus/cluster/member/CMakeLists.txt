@@ -1,5 +1,6 @@
 walrus_room(cluster_member
-  HEADERS batch_limit.h joining/claims.h joining/first_member.h member.h partition_host.h trace.h
+  HEADERS operations/lost_replicas.h
+          batch_limit.h joining/claims.h joining/first_member.h member.h partition_host.h trace.h
           shards/shard_link.h health/health_reporter.h scrub/scrub_types.h
           member_file.h min_in_sync_restorer.h settings.h disks/store_layout.h
           disks/replica_location.h voter_selection.h jobs.h
@@ -18,6 +19,7 @@ walrus_room(cluster_member
           disks/replica_placement.cc disks/shard_stores.cc disks/store_host.cc disks/store_layout.cc
           joining/voter_changes.cc operations/decommissioner.cc operations/evacuation.cc
           operations/removal_checks.cc operations/unclean_sealer.cc
+          operations/lost_replicas.cc
           disks/reserve_file.cc disks/space_monitor.cc joining/seed_discovery.cc
           joining/seed_registry.cc
   DEPS    walrus::base walrus::cluster_segments walrus::env walrus::net walrus::net_peers

@@ -63,6 +63,14 @@ Error still_in_progress(const OperationContext& context, const Operation& operat
     const std::string low = operation.kind == OperationKind::kRemove
                                 ? brokers_without_space(context, operation.node)
                                 : "";
+    if (low.empty() && operation.kind == OperationKind::kRemove &&
+        !context.state.data().remote_logs.empty() &&
+        context.state.node(operation.node) != nullptr &&
+        !context.state.node(operation.node)->serves())
+        return {Errc::kTimeout,
+                "the operation is still in progress; repeat the request to wait for it, and check "
+                "`walrus-cli cluster object-store`, because the last replicas of a broker that is "
+                "down are discarded only after the bucket has returned their records"};
     if (low.empty())
         return {Errc::kTimeout,
                 "the operation is still in progress; repeat the request to wait for it"};

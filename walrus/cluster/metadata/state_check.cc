@@ -5,6 +5,7 @@
 
 #include "walrus/cluster/metadata/apply/apply.h"
 #include "walrus/cluster/metadata/topics/partition_config.h"
+#include "walrus/cluster/metadata/topics/replacement_log.h"
 #include "walrus/cluster/metadata/topics/topic_lookup.h"
 
 namespace walrus::cluster {
@@ -88,7 +89,13 @@ Fault check_remote_log(const Topic& topic, const RemoteLog* log) {
 Fault check_objects(const ClusterData& data) {
     std::unordered_map<ObjectId, std::uint64_t> live_bytes;
     for (const auto& [id, log] : data.remote_logs) {
-        if (!data.topics.contains(id)) return "a remote log has no partition";
+        const auto partition = data.topics.find(partition_of_log(id));
+        if (partition == data.topics.end()) return "a remote log has no partition";
+        if (is_replacement_key(id)) {
+            if (data.remote_log(partition->first) == nullptr)
+                return "a replacement has no remote log";
+            if (Fault fault = check_remote_log(partition->second, &log)) return fault;
+        }
         for (const auto& [base, extent] : log.extents)
             live_bytes[extent.object] += extent.size_bytes();
     }

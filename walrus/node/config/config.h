@@ -193,6 +193,7 @@ struct Config {
     bool object_store_read_only = false;
     bool restore_from_object_store = false;
     bool restore_over_running_cluster = false;
+    bool restore_with_missing_objects = false;
     std::string restore_checkpoint;            // If it is empty, the newest one is restored.
     objectstore::Environment aws_environment;  // It is not a setting, and is never shown.
 

@@ -101,6 +101,10 @@ std::vector<Setting> object_store_settings() {
              "restore_over_running_cluster",
              "Let restore_from_object_store take the bucket from a running cluster. Without it, a "
              "restore waits 5 s for that cluster, and fails if it responds."),
+         on_off<&Config::restore_with_missing_objects>(
+             "restore_with_missing_objects",
+             "Let restore_checkpoint name an older checkpoint even if some of its objects are "
+             "missing. Consumers get an error for the records of those objects."),
          setting_kinds::text<&Config::restore_checkpoint>(
              "restore_checkpoint", "NAME",
              "Checkpoint that restore_from_object_store uses, such as 00001-000000000004711. "

@@ -147,7 +147,8 @@ Result<BucketOperations::Entry*> BucketOperations::start(const OperationRequest&
     broker::MainCore& core = storage_.core();
     const CheckpointSource source{
         core.options.remote->store(),
-        broker::bucket_claim(core.state()).value_or(broker::BucketClaim()).generation};
+        broker::bucket_claim(core.state()).value_or(broker::BucketClaim()).generation,
+        core.state().note(cluster::kCleanupFenceNote).text};
     const std::optional<broker::CheckpointId> checkpoint = parameters.restore.checkpoint;
     if (kind == Kind::kRestore)
         storage_.restore_topic(parameters.restore,

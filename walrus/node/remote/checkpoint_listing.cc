@@ -7,6 +7,7 @@
 
 #include "walrus/broker/remote/checkpoint_reader.h"
 #include "walrus/broker/remote/extent_damage.h"
+#include "walrus/broker/remote/upkeep/checkpoint_expiry.h"
 #include "walrus/cluster/metadata/topics/partition_names.h"
 #include "walrus/node/admin/admin_json.h"
 
@@ -107,6 +108,8 @@ Error store_unavailable(const Error& cause) {
 Result<std::vector<broker::CheckpointId>> CheckpointSource::list() const {
     auto ids = broker::list_checkpoints(store);
     if (!ids) return store_unavailable(ids.error());
+    const broker::KeptCheckpoints kept = broker::parse_cleanup_text(generation, cleanup_text);
+    std::erase_if(*ids, [&](broker::CheckpointId id) { return kept.has_expired(generation, id); });
     // A directory that is not mounted has empty listings.
     const Result<std::uint32_t> last = broker::last_generation(store);
     if (!last) return store_unavailable(last.error());
@@ -125,7 +128,10 @@ Result<broker::CheckpointId> CheckpointSource::find(
         return Error{Errc::kNotFound,
                      fmt::format("{} has no checkpoint; `walrus-cli cluster checkpoint` takes one",
                                  store.url())};
-    const broker::CheckpointId id = wanted.value_or(ids->back());
+    // A later generation belongs to the cluster that has fenced this one.
+    const auto later = std::ranges::upper_bound(*ids, generation, {}, cluster::generation_of);
+    const broker::CheckpointId id =
+        wanted.value_or(later == ids->begin() ? ids->back() : *std::prev(later));
     if (std::ranges::binary_search(*ids, id)) return id;
     return Error{Errc::kNotFound,
                  fmt::format("{} has no checkpoint {}, which may have expired; see `walrus-cli "

@@ -18,10 +18,12 @@ Error store_unavailable(const Error& cause);
 struct CheckpointSource {
     objectstore::ObjectStore& store;
     std::uint32_t generation = 0;  // The cluster's generation, or 0 before its claim.
+    std::string cleanup_text =
+        {};  // The cleanup entry, which tells which checkpoints have expired.
 
     // Returns the checkpoints, the oldest first.
     Result<std::vector<broker::CheckpointId>> list() const;
-    // Returns `wanted`, or else the newest checkpoint.  kNotFound: it does not exist.
+    // Returns `wanted`, or else the cluster's newest checkpoint.  kNotFound: it does not exist.
     Result<broker::CheckpointId> find(std::optional<broker::CheckpointId> wanted) const;
 };
 

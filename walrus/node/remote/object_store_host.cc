@@ -41,6 +41,7 @@ broker::RestoreRequest restore_request(const Config& config, Platform& platform,
     if (const auto name = broker::parse_remote_name(config.restore_checkpoint))
         request.checkpoint = name->id;
     if (!config.restore_over_running_cluster) request.pause = pause_start(platform);
+    request.accepts_missing_objects = config.restore_with_missing_objects;
     return request;
 }
 
@@ -135,7 +136,7 @@ Result<std::string> check_object_store(const Config& config, Platform& platform)
         if (!drill) return drill.error();
         const auto missing = broker::missing_objects(store, drill->metadata);
         if (!missing) return missing.error();
-        if (!missing->empty())
+        if (!missing->empty() && !config.restore_with_missing_objects)
             return Error{
                 Errc::kCorruption,
                 fmt::format("checkpoint {} needs {} objects that are missing from {}, such "

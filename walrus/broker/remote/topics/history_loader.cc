@@ -6,6 +6,7 @@
 
 #include "walrus/broker/outcomes.h"
 #include "walrus/broker/remote/topics/stored_topic.h"
+#include "walrus/broker/remote/upkeep/checkpoint_expiry.h"
 
 namespace walrus::broker {
 namespace {
@@ -31,6 +32,9 @@ void HistoryLoader::load() {
     const cluster::TopicRecord& record = *cluster::find_record(data, core_.topic(topic_)->name);
     if (record.prepared_count < record.growth.partition_count) return end({});
     const cluster::TopicRestore& restore = data.topic_restores.at(topic_);
+    if (has_expired(core_.state(), restore.checkpoint))
+        return end(Error{Errc::kNotFound, fmt::format("checkpoint {} has expired",
+                                                      remote_name(restore.checkpoint))});
     fence_version_ = core_.state().note(cluster::kCleanupFenceNote).version;
     auto work = [&store = remote_.store(), restore, claim = *bucket_claim(core_.state()),
                  is_loaded = !commands_.empty(),

@@ -149,11 +149,12 @@ Result<StoredTopic> load_topic(objectstore::ObjectStore& store, CheckpointId id,
 
 Result<StoredTopic> find_stored_topic(objectstore::ObjectStore& store,
                                       std::optional<CheckpointId> id, std::uint32_t generation,
-                                      const std::string& name) {
+                                      const KeptCheckpoints& kept, const std::string& name) {
     auto ids = list_checkpoints(store);
     if (!ids) return ids.error();
     std::erase_if(*ids, [&](CheckpointId each) {
-        return cluster::generation_of(each) > generation || each != id.value_or(each);
+        return cluster::generation_of(each) > generation || kept.has_expired(generation, each) ||
+               each != id.value_or(each);
     });
     if (id && ids->empty())
         return Error{

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "walrus/broker/remote/checkpoint_reader.h"
+#include "walrus/broker/remote/upkeep/checkpoint_expiry.h"
 
 namespace walrus::broker {
 
@@ -26,7 +27,7 @@ Result<StoredTopic> load_topic(objectstore::ObjectStore& store, CheckpointId id,
 // there is none.
 Result<StoredTopic> find_stored_topic(objectstore::ObjectStore& store,
                                       std::optional<CheckpointId> id, std::uint32_t generation,
-                                      const std::string& name);
+                                      const KeptCheckpoints& kept, const std::string& name);
 
 struct RestoreTarget {
     std::vector<cluster::TopicId> partitions = {};  // One for each stored partition.

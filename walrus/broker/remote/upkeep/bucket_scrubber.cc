@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "walrus/base/text.h"
+#include "walrus/cluster/metadata/topics/replacement_log.h"
 
 namespace walrus::broker {
 namespace {
@@ -72,7 +73,8 @@ std::optional<PartitionExtent> BucketScrubber::next_in_scan() {
     if (partition_ != 0 && core_.loop.now_ms() >= stored_at_ms_ + kScrubPositionMs)
         store_position();
     const auto& logs = core_.state().data().remote_logs;
-    for (auto log = logs.lower_bound(partition_); log != logs.end(); ++log) {
+    for (auto log = logs.lower_bound(partition_);
+         log != logs.end() && !cluster::is_replacement_key(log->first); ++log) {
         // Each partition is read from its end, so that new uploads cannot hold the scan back.
         const auto& extents = log->second.extents;
         auto at = log->first == partition_ ? extents.lower_bound(offset_) : extents.end();

@@ -1,8 +1,11 @@
 #include "walrus/broker/remote/upkeep/checkpoint_expiry.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <set>
 
+#include "walrus/base/text.h"
 #include "walrus/broker/remote/checkpoint_reader.h"
 
 namespace walrus::broker {
@@ -83,6 +86,33 @@ Status select_checkpoints(RemoteContext& remote, Summaries own,
 
 }  // namespace
 
+std::string cleanup_text(std::uint32_t generation, const KeptCheckpoints& kept) {
+    std::string text = fmt::format("{} {}", generation, kept.recent_index);
+    for (const auto& [index, end] : kept.older_ends) text += fmt::format(" {}", index);
+    return text;
+}
+
+KeptCheckpoints parse_cleanup_text(std::uint32_t generation, const std::string& text) {
+    const std::vector<std::string> words = split_words(text);
+    if (words.size() < 2 || leading_number(words[0]) != generation) return {};
+    KeptCheckpoints kept{.recent_index = leading_number(words[1])};
+    for (const std::string& word : std::span(words).subspan(2))
+        kept.older_ends[leading_number(word)] = UINT64_MAX;
+    return kept;
+}
+
+bool KeptCheckpoints::has_expired(std::uint32_t generation, CheckpointId id) const {
+    const cluster::Index index = cluster::index_of(id);
+    return cluster::generation_of(id) == generation && index < recent_index &&
+           !older_ends.contains(index);
+}
+
+bool has_expired(const cluster::ClusterState& state, CheckpointId id) {
+    const std::uint32_t generation = cluster::generation_of(id);
+    return parse_cleanup_text(generation, state.note(cluster::kCleanupFenceNote).text)
+        .has_expired(generation, id);
+}
+
 bool KeptCheckpoints::may_need(cluster::Index reserved, cluster::Index released) const {
     const auto later = older_ends.upper_bound(released);
     return released >= recent_index ||
@@ -105,11 +135,7 @@ Result<KeptCheckpoints> expire_checkpoints(RemoteContext& remote, const BucketCl
         if (!parsed || parsed->kind != RemoteName::Kind::kManifest || parsed->is_unfinished)
             continue;
         newest = parsed->id;
-        // A manifest whose write arrives this late may have lost its objects.
-        const cluster::Index index = cluster::index_of(newest);
-        if (cluster::generation_of(newest) == claim.generation && index < previous.recent_index &&
-            !previous.older_ends.contains(index))
-            continue;
+        if (previous.has_expired(claim.generation, newest)) continue;
         const auto known = previous.all.find(newest);
         (cluster::generation_of(newest) < claim.generation ? result.all : own)[newest] =
             known == previous.all.end() ? std::nullopt : known->second;

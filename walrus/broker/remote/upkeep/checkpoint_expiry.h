@@ -27,7 +27,16 @@ struct KeptCheckpoints {
 
     // Returns true if a kept or a running checkpoint of this generation can have the object.
     bool may_need(cluster::Index reserved, cluster::Index released) const;
+    // Returns true if the checkpoint may have lost its objects.  Its manifest can exist
+    // nevertheless, because a write that has timed out can arrive much later.
+    bool has_expired(std::uint32_t generation, CheckpointId id) const;
 };
+
+// The cleanup entry tells the other brokers which checkpoints have kept their objects.
+std::string cleanup_text(std::uint32_t generation, const KeptCheckpoints& kept);
+KeptCheckpoints parse_cleanup_text(std::uint32_t generation, const std::string& text);
+// Applies KeptCheckpoints::has_expired() to the cleanup entry.
+bool has_expired(const cluster::ClusterState& state, CheckpointId id);
 
 // Keeps the most recent, the hourly and the daily checkpoints, the newest complete one, those in
 // `in_use`, and those of earlier generations.  `previous` is the last result.  It blocks.

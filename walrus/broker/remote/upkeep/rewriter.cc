@@ -9,6 +9,7 @@
 #include "walrus/base/text.h"
 #include "walrus/broker/remote/object_commit.h"
 #include "walrus/broker/remote/object_format.h"
+#include "walrus/cluster/metadata/topics/replacement_log.h"
 
 namespace walrus::broker {
 namespace {
@@ -61,7 +62,8 @@ void Rewriter::walk(cluster::TopicId partition, std::uint64_t offset, Visit visi
                     const std::function<void()>& then) {
     const auto& logs = core_.state().data().remote_logs;
     std::size_t visited = 0;
-    for (auto log = logs.lower_bound(partition); log != logs.end(); ++log) {
+    for (auto log = logs.lower_bound(partition);
+         log != logs.end() && !cluster::is_replacement_key(log->first); ++log) {
         const cluster::Topic& topic = *core_.topic(log->first);
         const auto& extents = log->second.extents;
         for (auto at = extents.lower_bound(topic.id == partition ? offset : 0); at != extents.end();

@@ -221,6 +221,27 @@ TEST(HourlyCheckpoints, AManifestThatArrivesAfterItsObjectsHaveGoneIsNotKept) {
     EXPECT_TRUE(running.world_.run_until([&] { return !bucket.objects.contains(key); }));
 }
 
+TEST(LateManifest, NoRestoreTakesItForACheckpoint) {
+    TestBucket bucket;
+    RemoteCluster running(bucket.options(3'600'000));
+    running.make("t");
+    running.append("t", {"late"});
+    const CheckpointId late = running.checkpoint();
+    auto delayed = bucket.objects.extract(manifest_key(late));
+    ASSERT_TRUE(running.world_.drop(1, "t"));
+    for (int i = 0; i < 2; ++i) ASSERT_NE(running.checkpoint(), 0U);
+    ASSERT_TRUE(running.world_.run_until([&] { return !bucket.has_text("late"); }));
+    bucket.objects.insert(std::move(delayed));
+    TestBucket copy{bucket.objects};
+    const Result<RestoredTopic> topic = running.restore_topic({.topic = "t", .checkpoint = late});
+    ASSERT_FALSE(topic);
+    EXPECT_EQ(topic.error().code, Errc::kNotFound);
+    EXPECT_FALSE(restore_cluster(copy.store, {.checkpoint = late, .owner = 1}));
+    EXPECT_EQ(last_generation(copy.store).value(), 1U);
+    EXPECT_TRUE(restore_cluster(copy.store,
+                                {.checkpoint = late, .owner = 1, .accepts_missing_objects = true}));
+}
+
 TEST(BucketScrub, ItReplacesWhatTheBrokersHaveAndMakesCheckpointsPartialOtherwise) {
     TestBucket bucket;
     RemoteCluster running(bucket.options_with([](RemoteOptions& options) {

@@ -112,6 +112,7 @@ Json recovery_json(const recovery::Report& report) {
             {"kept_bytes", report.kept_bytes},
             {"losses", ranges_json(report.losses)},
             {"in_object_store", ranges_json(report.in_object_store)},
+            {"has_losses_in_checkpoints", report.has_losses_in_checkpoints},
             {"lowered_min_insync_partitions", report.lowered_min_in_sync},
             {"cleared_assignments", report.cleared_assignments},
             {"aborted_transactions", report.aborted_transactions}};
@@ -129,6 +130,17 @@ void print_recovery_report(const Context& context, const recovery::Report& repor
                        range.is_certain ? "lost: no surviving replica"
                                         : "may be lost, if any were written"});
         table.print(context);
+        if (!report.in_object_store.empty())
+            print_line(
+                "The objects were not read. If the survivors were down before the other brokers, "
+                "the records may have moved to objects that only the latest checkpoint knows. Run "
+                "`walrus-cli cluster checkpoint` after the recovery, and `walrus-cli topics "
+                "restore` for each topic that it reports as incomplete.");
+        if (report.has_losses_in_checkpoints)
+            print_line(
+                "The latest checkpoint has some of the lost records, which followed an open "
+                "transaction. To read them, run `walrus-cli topics restore TOPIC --as NEW "
+                "--checkpoint ID` after the recovery.");
         print_line("");
     }
     print_line("surviving brokers:     {}", fmt::join(report.survivors, ", "));

@@ -61,15 +61,6 @@ bool Evacuation::visit_replica(const cluster::Topic& topic, const cluster::Segme
         pending_.propose(context_, cluster::DeleteTopic{topic.id, topic.version});
         return true;
     }
-    if (is_only_in_bucket(context_.state, topic, segment)) {
-        // The leader copies the records back from the object store afterwards.
-        pending_.propose(context_,
-                         cluster::UncleanSeal{.key = {topic.id, segment.number},
-                                              .expect_epoch = segment.epoch,
-                                              .reason = "the object store has the records",
-                                              .wall_ms = context_.wall_ms()});
-        return true;
-    }
     if (waits && topic.is_companion()) {
         pending_.propose(context_, discard_last_segment(topic, context_.wall_ms()));
         return true;

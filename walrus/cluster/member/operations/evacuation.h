@@ -1,6 +1,7 @@
 // Evacuation: the passes over all segments that take a broker out of its partitions.
 //
-// The repair planner moves the replicas of sealed segments.  Everything else is done here.
+// The repair planner moves the replicas of sealed segments, and the broker's ReplicaDiscarder
+// handles those that only the object store can replace.  Everything else is done here.
 #pragma once
 
 #include <optional>

@@ -43,10 +43,15 @@ struct OperationContext {
 // Counts an operation's commands in flight.  The operation reads their effect from the metadata.
 class PendingCommands {
 public:
-    void propose(const OperationContext& context, cluster::CommandBody body) {
+    // Calls `then` when the command has ended, even if the operation no longer exists.
+    void propose(const OperationContext& context, cluster::CommandBody body,
+                 std::function<void()> then = {}) {
         ++*count_;
-        context.propose(std::move(body),
-                        [count = count_](const Result<cluster::CommandResult>&) { --*count; });
+        context.propose(std::move(body), [count = count_, then = std::move(then)](
+                                             const Result<cluster::CommandResult>&) {
+            --*count;
+            if (then) then();
+        });
     }
     std::size_t count() const { return *count_; }
 

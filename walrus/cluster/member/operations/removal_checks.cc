@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "walrus/cluster/member/operations/unclean_sealer.h"
-#include "walrus/cluster/metadata/damage_list.h"
 #include "walrus/cluster/metadata/output_status.h"
 #include "walrus/cluster/metadata/placement.h"
+#include "walrus/cluster/metadata/topics/damage_list.h"
 #include "walrus/cluster/segments/repair/missing_replicas.h"
 
 namespace walrus::member {
@@ -105,7 +105,7 @@ Status check_replica_can_move(const cluster::ClusterState& state, cluster::NodeI
     if (!state.note(cluster::kDamageNote).text.empty())
         loss =
             "data loss, which includes the damaged objects that `walrus-cli checkpoints verify` "
-            "lists,";
+            "lists (run it again after putting an object back),";
     if (is_stuck)
         return removal_error(
             "segment {} of partition {} is waiting for offline replicas, so broker {} cannot give "

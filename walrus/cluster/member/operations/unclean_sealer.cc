@@ -9,9 +9,9 @@
 
 #include "walrus/base/coverage_mark.h"
 #include "walrus/base/log.h"
-#include "walrus/cluster/metadata/damage_list.h"
 #include "walrus/cluster/metadata/output_status.h"
 #include "walrus/cluster/metadata/placement.h"
+#include "walrus/cluster/metadata/topics/damage_list.h"
 #include "walrus/cluster/segments/repair/missing_replicas.h"
 
 namespace walrus::member {
@@ -44,26 +44,43 @@ std::string describe_offsets(Offset first, Offset end, std::optional<Offset> upl
     return text;
 }
 
-// Describes the records that commands after index `since` gave up, the newest first.
-std::vector<std::string> describe_losses(const cluster::ClusterState& state,
-                                         const cluster::Topic& partition, cluster::Index since,
+Offset unstable_end_of(const cluster::ClusterState& state, const cluster::Topic& partition) {
+    const cluster::RemoteLog* const log = state.data().remote_log(partition.id);
+    return log == nullptr || log->stable_end() == log->end() ? Offset() : log->end();
+}
+
+// Adds the offsets that the segment has given up, if consumers could have read them.  `stored` is
+// the partition or its compaction output.
+void add_discarded(const cluster::Topic& partition, const cluster::Topic& stored,
+                   const cluster::Segment& segment, DiscardedRanges& ranges) {
+    const cluster::Compacted& compacted = partition.compacted;
+    const Offset first =
+        (stored.is_companion() ? compacted.base : Offset()) + segment.base.value + segment.length;
+    const Offset end = first + segment.lost_records;
+    const bool was_readable = stored.is_companion()
+                                  ? stored.id == compacted.companion && first < compacted.end
+                                  : end > std::max(partition.log_start_offset(), compacted.end);
+    if (first < end && was_readable)
+        ranges[{stored.id, segment.number}] = {segment.length, first, end};
+}
+
+// Describes the discarded records, the newest first.
+std::vector<std::string> describe_losses(const cluster::Topic& partition,
+                                         const DiscardedRanges& ranges,
                                          std::optional<Offset> uploaded_end) {
     constexpr std::size_t kListedSegments = 3;
     std::vector<std::string> losses;
     std::size_t lost_count = 0;  // These two count the segments that are not listed.
     std::size_t kept_count = 0;
-    const Offset start = std::max(partition.log_start_offset(), partition.compacted.end);
-    for (const auto& [number, segment] : std::views::reverse(partition.segments)) {
-        if (segment.lost_records == 0 || segment.version <= since || segment.end() <= start)
-            continue;
+    for (const auto& [key, range] : std::views::reverse(ranges)) {
+        if (key.topic != partition.id) continue;
         if (losses.size() == kListedSegments) {
-            ++(segment.end() <= uploaded_end.value_or(Offset()) ? kept_count : lost_count);
+            ++(range.end <= uploaded_end.value_or(Offset()) ? kept_count : lost_count);
             continue;
         }
-        losses.push_back(fmt::format(
-            "segment {} of partition {} was sealed with {} records; {}", number, partition.name,
-            segment.length,
-            describe_offsets(segment.base + segment.length, segment.end(), uploaded_end)));
+        losses.push_back(fmt::format("segment {} of partition {} was sealed with {} records; {}",
+                                     key.segment, partition.name, range.kept_records,
+                                     describe_offsets(range.first, range.end, uploaded_end)));
     }
     if (lost_count > 0)
         losses.push_back(
@@ -72,61 +89,15 @@ std::vector<std::string> describe_losses(const cluster::ClusterState& state,
     if (kept_count > 0)
         losses.push_back(
             fmt::format("{} earlier segments are kept in the object store", kept_count));
-    const cluster::Compacted& compacted = partition.compacted;
-    const cluster::Topic* const output = state.topic(compacted.companion);
-    if (output == nullptr) return losses;
-    for (const auto& [number, segment] : output->segments) {
-        const Offset first = compacted.base + segment.base.value + segment.length;
-        if (segment.lost_records == 0 || segment.version <= since || first >= compacted.end)
-            continue;
-        losses.push_back(
-            fmt::format("the compacted records of partition {} at {}", partition.name,
-                        describe_offsets(first, first + segment.lost_records, uploaded_end)));
-    }
+    for (const auto& [key, range] : ranges)
+        if (key.topic != partition.id)
+            losses.push_back(fmt::format("the compacted records of partition {} at {}",
+                                         partition.name,
+                                         describe_offsets(range.first, range.end, uploaded_end)));
     return losses;
 }
 
-// Returns true if commands after index `since` gave up offsets that only unstable extents cover.
-// Only a restore can read those.
-bool has_losses_in_checkpoints(const cluster::ClusterState& state, const cluster::Topic& partition,
-                               cluster::Index since) {
-    const cluster::RemoteLog* const log = state.data().remote_log(partition.id);
-    if (log == nullptr) return false;
-    const Offset stable_end = log->stable_end();
-    return std::ranges::any_of(partition.segments, [&](const auto& entry) {
-        const cluster::Segment& segment = entry.second;
-        return segment.version > since && std::max(segment.base + segment.length, stable_end) <
-                                              std::min(segment.end(), log->end());
-    });
-}
-
 }  // namespace
-
-bool has_no_live_replica(const cluster::ClusterState& state, const cluster::Segment& segment) {
-    return segment.length > 0 && cluster::live_replicas(state.data(), segment) == 0;
-}
-
-bool is_only_in_bucket(const cluster::ClusterState& state, const cluster::Topic& topic,
-                       const cluster::Segment& segment) {
-    if (!has_no_live_replica(state, segment) ||
-        state.cluster_version() < cluster::kClusterVersion7 ||
-        cluster::is_unused_output(state, topic))
-        return false;
-    const cluster::Topic& partition =
-        topic.is_companion() ? *cluster::compacted_partition(state, topic) : topic;
-    const cluster::RemoteLog* const log = state.data().remote_log(partition.id);
-    // An upload from before the last compaction could bring deleted keys back.
-    if (log == nullptr || (topic.is_companion() && log->compaction_output != topic.id))
-        return false;
-    const Offset base =
-        topic.is_companion() ? partition.compacted.base + segment.base.value : segment.base;
-    const Offset end = base + segment.length;
-    if (end > log->stable_end()) return false;
-    for (const cluster::Extent* extent = log->find(std::max(base, partition.log_start_offset()));
-         extent != nullptr && extent->base < end; extent = log->find(extent->end))
-        if (cluster::is_listed_as_damaged(state.data(), partition.id, *extent)) return false;
-    return true;
-}
 
 cluster::UncleanSeal discard_last_segment(const cluster::Topic& output, std::uint64_t wall_ms) {
     return {.key = {output.id, output.last().number},
@@ -141,7 +112,8 @@ UncleanSealer::UncleanSealer(const OperationContext& context, const cluster::Top
       partition_(partition.id),
       reason_(std::move(reason)),
       started_at_(context.state.applied_index()),
-      uploaded_end_(uploaded_end_of(context.state, partition)) {}
+      uploaded_end_(uploaded_end_of(context.state, partition)),
+      unstable_end_(unstable_end_of(context.state, partition)) {}
 
 OperationStep UncleanSealer::step() {
     const cluster::Topic* const partition = context_.state.topic(partition_);
@@ -153,6 +125,18 @@ OperationStep UncleanSealer::step() {
         return report(*partition);
     was_needed_ |= pending_.count() > 0;
     return {};
+}
+
+void UncleanSealer::discard(cluster::UncleanSeal command) {
+    auto record = [&state = context_.state, id = partition_, key = command.key,
+                   weak = std::weak_ptr(discarded_)] {
+        const auto ranges = weak.lock();
+        if (ranges == nullptr || state.topic(id) == nullptr) return;
+        const cluster::Topic* const stored = state.topic(key.topic);
+        if (stored != nullptr && stored->segment(key.segment) != nullptr)
+            add_discarded(*state.topic(id), *stored, *stored->segment(key.segment), *ranges);
+    };
+    pending_.propose(context_, std::move(command), std::move(record));
 }
 
 bool UncleanSealer::is_about_to_seal(const cluster::Topic& topic) const {
@@ -175,12 +159,12 @@ bool UncleanSealer::seal_last_segment(const cluster::Topic& topic) {
     if (topic.is_companion()) {
         pending_.propose(context_, discard_last_segment(topic, context_.wall_ms()));
     } else if (std::ranges::all_of(kept.holders, is_live)) {
-        pending_.propose(context_, cluster::UncleanSeal{.key = key,
-                                                        .expect_epoch = last.epoch,
-                                                        .content = kept.content,
-                                                        .holders = kept.holders,
-                                                        .reason = reason_,
-                                                        .wall_ms = context_.wall_ms()});
+        discard({.key = key,
+                 .expect_epoch = last.epoch,
+                 .content = kept.content,
+                 .holders = kept.holders,
+                 .reason = reason_,
+                 .wall_ms = context_.wall_ms()});
     } else {
         // The longest replica was lost after it had responded, so the others are asked again.
         pending_.propose(context_, cluster::BeginSeal{key, last.epoch});
@@ -194,10 +178,10 @@ bool UncleanSealer::discard_lost_segments(const cluster::Topic& topic) {
         if (!has_no_live_replica(context_.state, segment)) continue;
         needs_upgrade_ = context_.state.cluster_version() < cluster::kClusterVersion7;
         if (needs_upgrade_ || pending_.count() >= kCommandsPerStep) break;
-        pending_.propose(context_, cluster::UncleanSeal{.key = {topic.id, number},
-                                                        .expect_epoch = segment.epoch,
-                                                        .reason = reason_,
-                                                        .wall_ms = context_.wall_ms()});
+        discard({.key = {topic.id, number},
+                 .expect_epoch = segment.epoch,
+                 .reason = reason_,
+                 .wall_ms = context_.wall_ms()});
     }
     return pending_.count() == 0;
 }
@@ -223,10 +207,20 @@ Result<std::string> UncleanSealer::report(const cluster::Topic& partition) const
     std::optional<Offset> uploaded_end;
     if (was_needed_ || uploaded_end_ == Offset())
         uploaded_end = std::min(uploaded_end_, uploaded_end_of(context_.state, partition));
-    std::vector<std::string> parts =
-        describe_losses(context_.state, partition, was_needed_ ? started_at_ : 0, uploaded_end);
-    if (!parts.empty() &&
-        has_losses_in_checkpoints(context_.state, partition, was_needed_ ? started_at_ : 0))
+    DiscardedRanges ranges = *discarded_;
+    for (const cluster::Topic* stored :
+         {&partition, context_.state.topic(partition.compacted.companion)}) {
+        if (stored == nullptr) continue;
+        for (const auto& [number, segment] : stored->segments)
+            if (!was_needed_ || segment.version > started_at_)
+                add_discarded(partition, *stored, segment, ranges);
+    }
+    std::vector<std::string> parts = describe_losses(partition, ranges, uploaded_end);
+    // Only a restore can read unstable extents.
+    if (std::ranges::any_of(ranges, [&](const auto& each) {
+            return std::max(each.second.first, uploaded_end_) <
+                   std::min(each.second.end, unstable_end_);
+        }))
         parts.push_back(
             fmt::format("the latest checkpoints have some of the lost records, which followed an "
                         "open transaction; before they expire, run `walrus-cli topics restore {} "

@@ -5,20 +5,25 @@
 // one, and concurrent requests do no harm.
 #pragma once
 
+#include <map>
+#include <memory>
 #include <string>
 
+#include "walrus/cluster/member/operations/lost_replicas.h"
 #include "walrus/cluster/member/operations/operation_context.h"
 
 namespace walrus::member {
 
-// Returns true if the segment is sealed and has records, but no replica on a running broker.
-bool has_no_live_replica(const cluster::ClusterState& state, const cluster::Segment& segment);
-// Returns true if the segment has no live replica, but can be discarded without a loss, because the
-// object store has all of its records, and none of them is known to be damaged.
-bool is_only_in_bucket(const cluster::ClusterState& state, const cluster::Topic& topic,
-                       const cluster::Segment& segment);
 // Returns the command that discards an output's last segment, which must be sealing.
 cluster::UncleanSeal discard_last_segment(const cluster::Topic& output, std::uint64_t wall_ms);
+
+// Offsets of a partition that an unclean seal has given up.
+struct DiscardedRange {
+    std::uint64_t kept_records = 0;  // The segment was sealed with this length.
+    Offset first = {};
+    Offset end = {};
+};
+using DiscardedRanges = std::map<cluster::SegmentKey, DiscardedRange>;
 
 // Carries out one request on the controller.  `context` must outlive it.
 class UncleanSealer {
@@ -36,6 +41,8 @@ private:
     bool seal_outputs(const cluster::Topic& partition);
     // Returns true if the last segment is open, but its seal is about to begin.
     bool is_about_to_seal(const cluster::Topic& topic) const;
+    // Proposes the command, and records what it has discarded.
+    void discard(cluster::UncleanSeal command);
     Result<std::string> report(const cluster::Topic& partition) const;
 
     const OperationContext& context_;
@@ -46,6 +53,9 @@ private:
     // The object store had the earlier offsets when the request began.  Later uploads pass over
     // gaps.
     const Offset uploaded_end_;
+    const Offset unstable_end_;  // The unstable extents ended here when the request began.
+    // The leader can replace a discarded segment by a copy from the bucket before the report.
+    std::shared_ptr<DiscardedRanges> discarded_ = std::make_shared<DiscardedRanges>();
     bool was_needed_ = false;
     bool needs_upgrade_ = false;  // A sealed segment is lost, and cannot be discarded yet.
 };

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "walrus/cluster/metadata/apply/apply.h"
+#include "walrus/cluster/metadata/topics/replacement_log.h"
 
 namespace walrus::cluster {
 namespace {
@@ -27,6 +28,40 @@ void erase_extents(ClusterData& data, TopicId id, Offset from, Offset to, Index 
     for (auto at = first; at != last; ++at) release_extent(data, at->second, index);
     log.extents.erase(first, last);
     if (log.extents.empty()) data.remote_logs.erase(id);
+}
+
+void erase_log(ClusterData& data, TopicId key, Index index) {
+    if (data.remote_logs.contains(key)) erase_extents(data, key, {}, Offset{kMaxPosition}, index);
+}
+
+// Removes the extents that end at or before `start`.
+void trim_log(ClusterData& data, TopicId key, Offset start, Index index) {
+    const RemoteLog* const log = data.remote_log(key);
+    if (log == nullptr || log->extents.begin()->second.end > start) return;
+    const Extent* const kept = log->find(start);
+    const Offset end = kept == nullptr ? start : kept->base;
+    std::erase_if(data.remote_logs.at(key).aborted,
+                  [&](const records::AbortedRange& range) { return range.marker < start; });
+    erase_extents(data, key, {}, end, index);
+}
+
+// Puts the replacement in force if it has caught up, and deletes it if it has become useless.
+void settle_replacement(ClusterData& data, const Topic& topic, Index index) {
+    const TopicId key = replacement_key(topic.id);
+    const RemoteLog* const next = data.remote_log(key);
+    if (next == nullptr) return;
+    const RemoteLog* const old = data.remote_log(topic.id);
+    if (!is_outdated_by_compaction(topic, old) ||
+        next->compaction_output != topic.compacted.companion)
+        return erase_log(data, key, index);
+    // Before the end of the compacted offsets, a key may still lack its only remaining record.
+    if (next->end() < std::max(old->end(), topic.compacted.end) ||
+        std::max(next->stable_end(), topic.retained_start()) < old->stable_end())
+        return;
+    RemoteLog complete = std::move(data.remote_logs.at(key));
+    data.remote_logs.erase(key);
+    erase_log(data, topic.id, index);
+    data.remote_logs[topic.id] = std::move(complete);
 }
 
 bool is_well_formed(const CommitObject& command) {
@@ -85,14 +120,16 @@ void append_extents(ClusterData& data, Index index, const RemoteAppend& append) 
     if (append.compaction_output != topic.compacted.companion) return;
     const Offset start = topic.retained_start();
     if (end > offset_limit(topic) || end <= start) return;
-    const RemoteLog* const old = known.remote_log(topic.id);
+    const bool is_replacement = is_outdated_by_compaction(topic, known.remote_log(topic.id)) &&
+                                version_state(data).current >= kClusterVersion8;
+    const TopicId key = is_replacement ? replacement_key(topic.id) : topic.id;
+    const RemoteLog* const old = known.remote_log(key);
     if (!continues_log(old, topic, first)) return;
 
     const bool starts_over = first.base <= start;
     if (old != nullptr)
-        erase_extents(data, topic.id, starts_over ? Offset{} : first.base, Offset{kMaxPosition},
-                      index);
-    RemoteLog& log = data.remote_logs[topic.id];
+        erase_extents(data, key, starts_over ? Offset{} : first.base, Offset{kMaxPosition}, index);
+    RemoteLog& log = data.remote_logs[key];
     for (const Extent& extent : append.extents) {
         log.extents.emplace(extent.base.value, extent);
         data.objects.at(extent.object).live_bytes +=
@@ -100,12 +137,15 @@ void append_extents(ClusterData& data, Index index, const RemoteAppend& append) 
     }
     log.compaction_output = topic.compacted.companion;
     if (first.base < topic.compacted.end) log.compacted_end = topic.compacted.end;
+    settle_replacement(data, topic, index);
 }
 
 void move_extent(ClusterData& data, Index index, ObjectId object, const ExtentMove& move) {
     const RemoteLog* const log = data.remote_log(move.topic);
     const Extent* const current = log == nullptr ? nullptr : log->find(move.extent.base);
-    if (current == nullptr || *current != move.extent || current->object == object) return;
+    if (is_replacement_key(move.topic) || current == nullptr || *current != move.extent ||
+        current->object == object)
+        return;
     if (move.trimmed && move.trimmed->base != move.extent.base &&
         (move.extent.base != log->extents.begin()->second.base ||
          move.trimmed->base > std::as_const(data).topics.at(move.topic).retained_start()))
@@ -125,22 +165,20 @@ void move_extent(ClusterData& data, Index index, ObjectId object, const ExtentMo
 void prune_remote_log(ClusterData& data, Topic& topic, Index index) {
     if (std::max(topic.trimmed, topic.compacted.end) >= topic.first().base)
         topic.has_remote_history = false;
-    const RemoteLog* const log = data.remote_log(topic.id);
-    if (log == nullptr) return;
-    const Offset start = topic.retained_start();
-    if (log->extents.begin()->second.end > start) return;
-    std::erase_if(data.remote_logs.at(topic.id).aborted,
-                  [&](const records::AbortedRange& range) { return range.marker < start; });
-    const Extent* const kept = log->find(start);
-    erase_extents(data, topic.id, {}, kept == nullptr ? start : kept->base, index);
+    trim_log(data, topic.id, topic.retained_start(), index);
+    trim_log(data, replacement_key(topic.id), topic.retained_start(), index);
+    settle_replacement(data, topic, index);
 }
 
 void delete_remote_log(ClusterData& data, TopicId topic, Index index) {
-    if (data.remote_logs.contains(topic))
-        erase_extents(data, topic, {}, Offset{kMaxPosition}, index);
+    erase_log(data, topic, index);
+    erase_log(data, replacement_key(topic), index);
 }
 
 void truncate_remote_log(ClusterData& data, TopicId topic, Offset end, Index index) {
+    if (const RemoteLog* const next = data.remote_log(replacement_key(topic));
+        next != nullptr && std::max(next->end(), data.remote_log(topic)->end()) > end)
+        erase_log(data, replacement_key(topic), index);
     const RemoteLog* const log = data.remote_log(topic);
     if (log == nullptr || log->end() <= end) return;
     const Extent* const first = log->find(end);
@@ -155,6 +193,7 @@ void truncate_remote_log(ClusterData& data, TopicId topic, Offset end, Index ind
 }
 
 void forget_extents(ClusterData& data, TopicId topic, Offset from, Index index) {
+    erase_log(data, replacement_key(topic), index);
     if (data.remote_log(topic) == nullptr) return;
     const Topic& partition = std::as_const(data).topics.at(topic);
     if (partition.has_remote_history) from = std::max(from, partition.first().base);

@@ -80,7 +80,12 @@ void BucketChecker::restore(broker::CheckpointId id) {
         reader, id, context_.now_ms(), std::bind_front(&CheckpointChecker::is_watched, &checker_));
     // A manifest that arrives after a newer one may lose its objects (spec/object_storage.md).
     const bool is_late = broker::list_checkpoints(sound_)->back() != id;
-    if (!image && is_late) return context_.count("late manifests without their objects");
+    if (!image && is_late) {
+        testing::MemoryObjectStore::Objects copy = objects_;
+        testing::MemoryObjectStore store(copy);
+        if (!broker::restore_cluster(store, {.checkpoint = id, .owner = 1}))
+            return context_.count("late manifests that a restore rejects");
+    }
     if (!image)
         return context_.fail("checkpoint-broken", "{}: {}", broker::manifest_key(id),
                              image.error().message);
