@@ -8,6 +8,7 @@
 #include "walrus/base/crc32c.h"
 #include "walrus/records/batch_layout.h"
 #include "walrus/records/record_reader.h"
+#include "walrus/records/record_scan.h"
 
 namespace walrus::records {
 
@@ -19,11 +20,8 @@ void renew_crc(MutableBytes batch) {
     store_be(batch.data() + kCrc, crc32c(batch.subspan(kCrcCoversFrom)));
 }
 
-}  // namespace
-
-std::string compressed(const std::string& batch, Compression codec) {
-    std::string made = batch.substr(0, kBatchHeaderBytes) +
-                       compress(codec, as_bytes(batch).subspan(kBatchHeaderBytes));
+// Updates the header of a batch whose records have been replaced by their form in `codec`.
+std::string with_codec(std::string made, Compression codec) {
     const MutableBytes bytes(reinterpret_cast<std::byte*>(made.data()), made.size());
     const auto others = load_be<std::uint16_t>(bytes.data() + kAttributes) & ~kCodecMask;
     store_be(bytes.data() + kAttributes,
@@ -31,6 +29,25 @@ std::string compressed(const std::string& batch, Compression codec) {
     store_be(bytes.data() + kLength, static_cast<std::int32_t>(made.size() - kLengthCountsFrom));
     renew_crc(bytes);
     return made;
+}
+
+}  // namespace
+
+std::string compressed(const std::string& batch, Compression codec) {
+    return with_codec(batch.substr(0, kBatchHeaderBytes) +
+                          compress(codec, as_bytes(batch).subspan(kBatchHeaderBytes)),
+                      codec);
+}
+
+Result<std::string> recompressed(const RecordBatchView& batch, CompressionTarget target,
+                                 std::size_t max_bytes) {
+    const auto input =
+        Decompressor::open(batch.compression(), batch.records(), kMaxDecompressedBytes);
+    if (input == nullptr) return Error{Errc::kUnsupported, "the record batch has an unknown codec"};
+    std::string made(as_text(batch.bytes().first(kBatchHeaderBytes)));
+    WALRUS_RETURN_IF_ERROR(compress_into(made, target, *input, max_bytes));
+    made.shrink_to_fit();  // The batch may be kept for long, and only its size is accounted for.
+    return with_codec(std::move(made), target.codec);
 }
 
 std::uint64_t batch_size_bytes(Bytes bytes) {

@@ -22,6 +22,10 @@ void set_producer(MutableBytes batch, const BatchProducer& producer);
 
 // `batch`, which is not compressed, with its records packed.
 std::string compressed(const std::string& batch, Compression codec);
+// Returns the batch in another codec, with the same records, producer and timestamps.  Fails with
+// kTooLarge if the result would exceed `max_bytes`.
+Result<std::string> recompressed(const RecordBatchView& batch, CompressionTarget target,
+                                 std::size_t max_bytes);
 
 // Calls `each` for every record from offset `from` on.  Errors as RecordReader.
 Status for_each_record(const RecordBatchView& batch, std::int64_t from,

@@ -71,5 +71,32 @@ TEST(BatchCopy, RecordsWithTimesOfTheirOwnAreLeftAsTheyAre) {
     EXPECT_EQ(with_own_times(RecordBatchView::parse_only(as_bytes(batch)).value()).value(), batch);
 }
 
+TEST(Recompression, ChangesNothingButTheCodec) {
+    using enum Compression;
+    // The larger batch is compressed in several chunks.
+    for (const std::size_t count : {1U, 70'000U}) {
+        const std::string plain = batch_of(std::vector<std::int64_t>(count, 1'000));
+        std::string batch = plain;
+        for (const CompressionTarget target : std::vector<CompressionTarget>{{kGzip, -1},
+                                                                             {kSnappy, 0},
+                                                                             {kLz4, 9},
+                                                                             {kZstd, -5},
+                                                                             {kLz4, 1},
+                                                                             {kZstd, 10},
+                                                                             {kNone, 0}}) {
+            batch = recompressed(*RecordBatchView::parse_only(as_bytes(batch)), target,
+                                 plain.size() + 100)
+                        .value();
+            const auto view = RecordBatchView::parse_only(as_bytes(batch));
+            ASSERT_TRUE(view && view->verify());
+            EXPECT_EQ(view->compression(), target.codec);
+        }
+        EXPECT_TRUE(batch == plain);
+        const auto limited =
+            recompressed(*RecordBatchView::parse_only(as_bytes(plain)), {}, plain.size() - 1);
+        EXPECT_EQ(limited.error().code, Errc::kTooLarge);
+    }
+}
+
 }  // namespace
 }  // namespace walrus::records

@@ -13,6 +13,12 @@ namespace walrus::records {
 // As in bits 0 to 2 of a batch's attributes.
 enum class Compression : std::uint8_t { kNone = 0, kGzip = 1, kSnappy = 2, kLz4 = 3, kZstd = 4 };
 
+// A codec, with a level as Kafka's compression.*.level configs have it.  Snappy has no levels.
+struct CompressionTarget {
+    Compression codec = Compression::kNone;
+    int level = 0;
+};
+
 // Gives back piece by piece what was compressed, so that memory does not grow with it.  Snappy
 // comes raw (librdkafka), and then in one piece, or in the frames of snappy-java.
 //
@@ -48,5 +54,10 @@ Result<std::string> decompress(Compression codec, Bytes input, std::size_t max_b
 
 // Fast rather than small, in the form that every client reads.
 std::string compress(Compression codec, Bytes input);
+
+// Compresses all of `input` and appends the result to `out`.  It holds about 1 MiB of the input at
+// a time.  Fails as Decompressor::next() does, or with kTooLarge once `out` exceeds `max_bytes`.
+Status compress_into(std::string& out, CompressionTarget target, Decompressor& input,
+                     std::size_t max_bytes);
 
 }  // namespace walrus::records
