@@ -21,10 +21,15 @@ bool is_void(const ReadPlan& plan, Offset at, const BatchView& batch) {
     });
 }
 
+struct ReadStart {
+    Offset at;
+    std::uint64_t skipped_bytes = 0;  // An estimate of what lies between it and the wanted batch.
+};
+
 // Returns a record of the stream that is at or shortly before the batch at `plan.first`.  Each
 // batch names its position, so this is an interpolation search.  The result is never too late,
 // because only a valid batch moves the lower bound.
-Offset search_stream(const ReadPlan& plan, bool recent) {
+ReadStart search_stream(const ReadPlan& plan, bool recent) {
     constexpr int kMaxProbes = 6;
     constexpr double kRecordOverheadBytes = 64;
     constexpr auto kNearBytes = static_cast<double>(CopyIndex::kEveryBytes);
@@ -53,8 +58,16 @@ Offset search_stream(const ReadPlan& plan, bool recent) {
         const cluster::Mark& before = (*view)->before;
         if (before.length < lower.length) break;
         (before.length <= plan.first ? lower : upper) = {before.length, before.bytes, guess};
+        if (const std::uint64_t end = before.length + (*view)->records; end <= plan.first)
+            lower = {end, before.bytes + (*view)->data.size(), guess + 1};
     }
-    return std::max(plan.from, lower.at);
+    ReadStart start{std::max(plan.from, lower.at)};
+    if (plan.first >= upper.length) return start;
+    const double share = static_cast<double>(plan.first - lower.length) /
+                         static_cast<double>(upper.length - lower.length);
+    start.skipped_bytes = static_cast<std::uint64_t>(
+        std::min(kNearBytes, share * static_cast<double>(upper.bytes - lower.bytes)));
+    return start;
 }
 
 // Plans a read of a replica whose stream ends at `stream_end`, and its batches at `end`.
@@ -112,13 +125,13 @@ public:
 
     // Returns how many bytes of the stream are worth reading next, or 0.  A large batch that turns
     // out not to fit would be read in vain, so the next one is assumed to be like the last.
-    std::uint64_t wanted_bytes() const {
+    std::uint64_t wanted_bytes(std::uint64_t skipped_bytes) const {
         constexpr std::uint64_t kLargeBatchBytes = 4 << 10;
         const std::uint64_t left = plan_.max_bytes - bytes_;
         const std::uint64_t last = found_.batches.empty() ? 0 : found_.batches.back().data.size();
         if (last >= kLargeBatchBytes && last > left) return 0;
         const bool must_skip = found_.batches.empty() && plan_.upper.length > 0;
-        return std::min(kPageBytes, left) + (must_skip ? CopyIndex::kEveryBytes : kLargeBatchBytes);
+        return std::min(kPageBytes, left) + kLargeBatchBytes + (must_skip ? skipped_bytes : 0);
     }
 
 private:
@@ -176,8 +189,9 @@ Result<Found> ReplicaStore::look(const ReadPlan& plan, bool recent) const {
     if (plan.adopted != nullptr) return adopted_->read(plan, recent);
     Found found;
     Finder finder(plan, found);
-    Offset at = search_stream(plan, recent);
-    while (const std::uint64_t bytes = finder.wanted_bytes()) {
+    auto [at, skipped_bytes] = search_stream(plan, recent);
+    while (const std::uint64_t bytes = finder.wanted_bytes(skipped_bytes)) {
+        skipped_bytes = CopyIndex::kEveryBytes;  // The estimate serves only the first read.
         wal::Wal& log = plan.log->wal();
         Result<wal::RecordBatch> read =
             recent ? log.read_recent(plan.topic, at, bytes) : log.read_at(plan.topic, at, bytes);

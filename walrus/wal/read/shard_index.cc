@@ -157,10 +157,18 @@ Status ShardIndex::locate_in_memory(std::uint32_t topic_id, Offset offset, std::
         previous = builder_->number() - 1;
         if (const auto it = unstored_.find(previous); it != unstored_.end()) left = it->second;
     }
-    // Of earlier files only the last one may still be in the ring.
     const std::shared_ptr<const FileIndex> index =
         left != nullptr ? left->index() : index_cache_.find(previous);
     if (index != nullptr && index->locate(topic_id, offset, bytes, out)) return {};
+    // The read cache may have older files.  A reader of such a file has loaded its index.
+    constexpr std::uint64_t kRecentFiles = 16;
+    for (std::uint64_t age = 1; age <= std::min(kRecentFiles, previous); ++age) {
+        const std::shared_ptr<const FileIndex> older = index_cache_.find(previous - age);
+        const IndexTopic* const topic = older == nullptr ? nullptr : older->find(topic_id);
+        if (topic == nullptr) continue;
+        if (topic->end_offset <= offset) break;
+        if (older->locate(topic_id, offset, bytes, out)) return {};
+    }
     return Error{Errc::kBusy, "index: the offset is in an earlier file"};
 }
 

@@ -5,6 +5,15 @@
 #include "walrus/base/crc32c.h"
 
 namespace walrus::wal {
+namespace {
+
+// Returns true if the only record of a frame of this size certainly exceeds the limit.
+bool exceeds_limit(std::uint64_t frame_bytes, const RecordBatch& out, const ReadLimit& limit) {
+    constexpr std::uint64_t kFramingBytes = 256;  // A frame adds less than this to one record.
+    return out.data_bytes() + frame_bytes - std::min(frame_bytes, kFramingBytes) > limit.max_bytes;
+}
+
+}  // namespace
 
 TopicReader::TopicReader(FetchConfig config, LogFiles& files, LogWriter& writer,
                          std::shared_ptr<BufferPool> pool, std::uint32_t topic_id)
@@ -91,6 +100,12 @@ Bytes TopicReader::hold_part(const Frame& frame, Bytes part, RecordBatch& out) {
 // Adds the frame's records from next_ on.  `full`: the limit was reached.
 Status TopicReader::take(const Frame& frame, const ReadLimit& limit, RecordBatch& out, bool& full) {
     const FrameHeader& header = frame.header;
+    // The checksum of a frame that will not be returned can wait for the next read.
+    full = !out.empty() && header.record_count == 1 && exceeds_limit(frame.body.size(), out, limit);
+    if (full) {
+        owner_.reset();
+        return {};
+    }
     if (!frame.is_short && checked_ != header.lsn) {
         if (crc32c(frame.body) != header.body_crc) return damaged();
         checked_ = header.lsn;
@@ -158,12 +173,10 @@ Status TopicReader::go_on(const LocateFrame& locate, const ReadLimit& limit,
 }
 
 bool TopicReader::is_next_too_large(const RecordBatch& out, const ReadLimit& limit) const {
-    constexpr std::uint64_t kFramingBytes = 256;  // A frame adds less than this to one record.
     if (here_ + 1 >= ahead_.size()) return false;
     const Stretch& next = ahead_[here_ + 1];
     if (next.offset != *next_ || !next.has_one_record) return false;
-    const std::uint64_t frame_bytes = *next.end - next.lsn;
-    return out.data_bytes() + frame_bytes - std::min(frame_bytes, kFramingBytes) > limit.max_bytes;
+    return exceeds_limit(*next.end - next.lsn, out, limit);
 }
 
 Status TopicReader::read(Offset from, const ReadLimit& limit, const LocateFrame& locate,
