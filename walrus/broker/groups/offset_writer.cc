@@ -9,6 +9,8 @@ namespace {
 
 // With the smallest WAL files, an entry of the metadata log has at most 128 KiB.
 constexpr std::size_t kOffsetCommandBytes = 96 << 10;
+// A command has this much further space for the smallest changes, whatever their turn.
+constexpr std::size_t kSmallChangesBytes = 16 << 10;
 // Each offset counts as this many bytes plus its metadata.  That includes deletions, which are
 // smaller but take as long to apply.
 constexpr std::size_t kBytesPerOffset = 48;
@@ -24,18 +26,18 @@ Status offset_change_status(cluster::Outcome outcome) {
 void OffsetWriter::submit(cluster::GroupOffsetChanges changes, StatusCallback done) {
     if (changes.commits.empty() && changes.deletions.empty()) return done({});
     const auto completion = std::make_shared<Completion>(Completion{std::move(done)});
+    std::vector<Part> parts;
     const auto part_with_space = [&](std::size_t size_bytes) -> cluster::GroupOffsetChanges& {
-        if (completion->parts_left == 0 ||
-            queued_.back().size_bytes + size_bytes > kOffsetCommandBytes) {
+        if (parts.empty() || parts.back().size_bytes + size_bytes > kOffsetCommandBytes) {
             ++completion->parts_left;
-            queued_.push_back({{.group = changes.group,
-                                .observed_index = changes.observed_index,
-                                .guard = changes.guard},
-                               kBytesPerGroup + changes.group.size() + changes.guard.size(),
-                               completion});
+            parts.push_back({{.group = changes.group,
+                              .observed_index = changes.observed_index,
+                              .guard = changes.guard},
+                             kBytesPerGroup + changes.group.size() + changes.guard.size(),
+                             completion});
         }
-        queued_.back().size_bytes += size_bytes;
-        return queued_.back().changes;
+        parts.back().size_bytes += size_bytes;
+        return parts.back().changes;
     };
     for (cluster::OffsetWrite& write : changes.commits) {
         const std::size_t size_bytes = kBytesPerOffset + write.note.metadata.size();
@@ -43,18 +45,45 @@ void OffsetWriter::submit(cluster::GroupOffsetChanges changes, StatusCallback do
     }
     for (const cluster::TopicId partition : changes.deletions)
         part_with_space(kBytesPerOffset).deletions.push_back(partition);
+    for (Part& part : parts) enqueue(std::move(part));
     flush();
 }
 
 void OffsetWriter::drain(const std::string& group, StatusCallback done) {
     if (!is_in_flight_) return done({});
-    queued_.push_back({{.group = group},
-                       kBytesPerGroup + group.size(),
-                       std::make_shared<Completion>(Completion{std::move(done), 1})});
+    enqueue({{.group = group},
+             kBytesPerGroup + group.size(),
+             std::make_shared<Completion>(Completion{std::move(done), 1})});
 }
 
 void OffsetWriter::fail_queued(const Error& error) {
-    for (const Part& part : std::exchange(queued_, {})) end_part(*part.completion, error);
+    by_turn_.clear();
+    by_size_.clear();
+    for (const auto& [group, parts] : std::exchange(queued_, {}))
+        for (const Part& part : parts) end_part(*part.completion, error);
+}
+
+void OffsetWriter::enqueue(Part part) {
+    const auto [queue, is_new] = queued_.try_emplace(part.changes.group);
+    queue->second.push_back(std::move(part));
+    if (is_new) schedule(queue);
+}
+
+void OffsetWriter::schedule(Queues::iterator queue) {
+    by_turn_.emplace(++last_turn_, queue);
+    by_size_.emplace(queue->second.front().size_bytes, last_turn_);
+}
+
+OffsetWriter::Part OffsetWriter::dequeue(std::uint64_t turn) {
+    const Queues::iterator queue = by_turn_.extract(turn).mapped();
+    Part part = std::move(queue->second.front());
+    queue->second.pop_front();
+    by_size_.erase({part.size_bytes, turn});
+    if (queue->second.empty())
+        queued_.erase(queue);
+    else
+        schedule(queue);
+    return part;
 }
 
 void OffsetWriter::flush() {
@@ -62,14 +91,22 @@ void OffsetWriter::flush() {
     cluster::ChangeOffsets command;
     Completions completions;
     std::size_t size_bytes = 0;
-    while (!queued_.empty() && completions.size() < cluster::kMaxCommitsPerCommand) {
-        Part& part = queued_.front();
-        size_bytes += part.size_bytes;
-        if (size_bytes > kOffsetCommandBytes && !completions.empty()) break;
+    const auto add = [&](std::uint64_t turn, std::size_t limit_bytes) {
+        const std::size_t total_bytes = size_bytes + by_turn_.at(turn)->second.front().size_bytes;
+        if (completions.size() == cluster::kMaxCommitsPerCommand ||
+            (total_bytes > limit_bytes && !completions.empty()))
+            return false;
+        size_bytes = total_bytes;
+        Part part = dequeue(turn);
         if (part.changes.guard.empty()) part.changes.observed_index = core_.state().applied_index();
         command.groups.push_back(std::move(part.changes));
         completions.push_back(std::move(part.completion));
-        queued_.pop_front();
+        return true;
+    };
+    while (!queued_.empty() && add(by_turn_.begin()->first, kOffsetCommandBytes)) {
+    }
+    const std::size_t limit_bytes = size_bytes + kSmallChangesBytes;
+    while (!queued_.empty() && add(by_size_.begin()->second, limit_bytes)) {
     }
     is_in_flight_ = true;
     core_.cluster_member->propose_in_term(

@@ -1,13 +1,18 @@
 // OffsetWriter: commits and deletes the offsets of consumer groups, from cluster version 3.
 //
 // One ChangeOffsets command is in flight at a time.  The changes that arrive meanwhile share the
-// next command, in the order of their arrival.
+// next command.  The changes of one group keep their order, and groups take turns.  Each command
+// also has space for the smallest waiting changes, so a small commit does not wait behind large
+// ones.
 #pragma once
 
 #include <cstddef>
-#include <deque>
+#include <list>
+#include <map>
 #include <memory>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "walrus/broker/core.h"
@@ -27,7 +32,7 @@ public:
     // Queues the changes.  They are durable when `done` reports success.  Changes without a guard
     // get their `observed_index` when they are proposed.
     void submit(cluster::GroupOffsetChanges changes, StatusCallback done);
-    // Calls `done` after the changes that were submitted earlier have ended.
+    // Calls `done` after the group's changes that were submitted earlier have ended.
     void drain(const std::string& group, StatusCallback done);
     // Fails the changes that have not been proposed yet.
     void fail_queued(const Error& error);
@@ -45,14 +50,24 @@ private:
         std::shared_ptr<Completion> completion;
     };
     using Completions = std::vector<std::shared_ptr<Completion>>;
+    using Queues = std::map<std::string, std::list<Part>>;  // By group.  No list is empty.
 
+    void enqueue(Part part);
+    // Gives the group's first part the last turn.
+    void schedule(Queues::iterator queue);
+    // Removes and returns the part that has this turn.
+    Part dequeue(std::uint64_t turn);
     // Proposes the next command, unless one is in flight.
     void flush();
     void on_result(const Completions& completions, const Result<cluster::CommandResult>& result);
     static void end_part(Completion& completion, Status status);
 
     MainCore& core_;
-    std::deque<Part> queued_;
+    Queues queued_;
+    // These two have an entry for the first part of each group.
+    std::map<std::uint64_t, Queues::iterator> by_turn_;
+    std::set<std::pair<std::size_t, std::uint64_t>> by_size_;  // The part's size and its turn.
+    std::uint64_t last_turn_ = 0;
     bool is_in_flight_ = false;
 };
 
