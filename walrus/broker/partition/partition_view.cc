@@ -73,7 +73,7 @@ ReadableOffsets ClusterPartitionView::readable_offsets() const {
     return offsets;
 }
 
-PartitionInfo ClusterPartitionView::info() const {
+PartitionInfo ClusterPartitionView::replica_info() const {
     PartitionInfo info;
     info.index = place_.index;
     const cluster::Topic* found = topic();
@@ -84,6 +84,13 @@ PartitionInfo ClusterPartitionView::info() const {
     info.client_epoch = static_cast<std::int32_t>(last.leader_epoch);
     if (!segments_) segments_ = summarize_segments(*found, core_.self());
     describe_replicas(core_, *found, *segments_, info);
+    return info;
+}
+
+PartitionInfo ClusterPartitionView::info() const {
+    PartitionInfo info = replica_info();
+    const cluster::Topic* found = topic();
+    if (found == nullptr) return info;
     info.log_start_offset = found->log_start_offset();
     info.config_version = found->version;
     info.compacted_end = found->compacted.end;

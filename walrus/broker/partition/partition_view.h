@@ -19,6 +19,7 @@ public:
     ClusterPartitionView(MainCore& core, PartitionPlace place);
 
     PartitionInfo info() const override;
+    PartitionInfo replica_info() const override;
     bool is_led_here() const override { return is_led_here_; }
     Assignment assignment() const override;
     void delete_records(Offset offset, StatusCallback done) override;

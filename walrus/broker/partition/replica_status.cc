@@ -132,18 +132,30 @@ void describe_replicas(const Core& core, const cluster::Topic& partition,
                        const SegmentSummary& segments, PartitionInfo& info) {
     info.replicas.reserve(partition.config.replication_factor);
     info.in_sync.reserve(partition.config.replication_factor);
-    const cluster::Reassignment reassignment = cluster::reassignment_of(partition.config);
-    const std::vector<cluster::NodeId> adding = reassignment.adding();
-    for (const cluster::NodeId node : replica_list(core, partition, reassignment)) {
+    const auto add = [&](cluster::NodeId node, bool is_being_added) {
         const auto id = static_cast<BrokerId>(node);
         info.replicas.push_back(id);
-        const auto is_current =
-            std::ranges::count(adding, node) > 0 ? has_whole_partition : is_in_sync;
+        const auto is_current = is_being_added ? has_whole_partition : is_in_sync;
         if (id == info.leader || is_current(core, partition, segments, node))
             info.in_sync.push_back(id);
         else if (!is_reported_alive(core, node))
             info.offline.push_back(id);
+    };
+    // Usually, the last segment has all replicas.  This case decides the cost of a Metadata
+    // request.
+    const cluster::Segment& last = partition.last();
+    if (!segments.may_be_pinned && info.leader >= 0 &&
+        last.replicas.size() == partition.config.replication_factor) {
+        add(last.leader.node, false);
+        for (const cluster::ReplicaId& replica : last.replicas)
+            if (replica.node != last.leader.node) add(replica.node, false);
+        if (info.offline.empty() && info.replicas.size() == last.replicas.size()) return;
+        info.replicas = info.in_sync = info.offline = {};  // A broker may have been removed.
     }
+    const cluster::Reassignment reassignment = cluster::reassignment_of(partition.config);
+    const std::vector<cluster::NodeId> adding = reassignment.adding();
+    for (const cluster::NodeId node : replica_list(core, partition, reassignment))
+        add(node, std::ranges::count(adding, node) > 0);
 }
 
 bool is_durable_enough(const cluster::Topic& partition) {

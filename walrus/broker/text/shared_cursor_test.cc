@@ -33,6 +33,7 @@ public:
     PartitionInfo info() const override {
         return {.log_start_offset = start_, .high_watermark = end_};
     }
+    PartitionInfo replica_info() const override { return {}; }
     std::shared_ptr<PartitionView> kept() override { return {shared_from_this(), this}; }
     void stable_offset(OffsetCallback done) override { done(end_); }
     void delete_records(Offset offset, StatusCallback done) override {

@@ -48,7 +48,7 @@ MetadataTopicResponse describe_topic(const Context& context, const std::string& 
     for (std::int32_t i = 0;; ++i) {
         const broker::PartitionView* const partition = context.broker.find(name, i);
         if (partition == nullptr) break;
-        broker::PartitionInfo info = partition->info();
+        broker::PartitionInfo info = partition->replica_info();
         topic.partitions.push_back(
             {.error = info.leader < 0 ? ErrorCode::kLeaderNotAvailable : ErrorCode::kNone,
              .index = info.index,
@@ -171,7 +171,8 @@ void describe_asked(const Context& context, const MetadataAnswer& answer,
     topic = describe_topic(context, name);
     if (request.include_topic_authorized_operations)
         topic.authorized_operations = asker.operations_on(Resource::kTopic, name);
-    const bool may_create = context.options.auto_create_topics && request.allow_auto_topic_creation;
+    const bool may_create = context.options.auto_create_topics &&
+                            request.allow_auto_topic_creation && name != kMetadataTopic;
     if (topic.error != ErrorCode::kUnknownTopicOrPartition || !may_create || !request.topics)
         return;
     if (!may_create_topic(asker, name)) {
@@ -181,6 +182,10 @@ void describe_asked(const Context& context, const MetadataAnswer& answer,
     const std::uint32_t factor = context.options.strict_replication_factor;
     if (factor > 1 && factor > context.broker.cluster().brokers.size())
         return;  // The client retries.
+    if (const auto& meter = answer->meter();
+        meter != nullptr &&
+        !meter->admit_mutations(context.options.default_partitions, true, context.loop.now_ms()))
+        return;  // The client retries after the throttle time.
     broker::TopicSpec spec{.name = name,
                            .partitions = context.options.default_partitions,
                            .replication_factor = factor};
