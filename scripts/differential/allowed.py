@@ -72,6 +72,9 @@ ALLOWED = [
     Allowed("Fetching from a follower", FETCHED + "ErrorCode",
             lambda d: d.walrus == "NOT_LEADER_OR_FOLLOWER"
             and after(d, f"now: does not lead {d.structs[0]['PartitionIndex']}")),
+    Allowed("Fetching from a follower", r"Fetch\.NodeEndpoints",
+            lambda d: d.kafka == ABSENT
+            and any(fact.startswith("now: does not lead") for fact in d.exchange.facts)),
     Allowed("Cancelling a reassignment", r"Metadata\..*\.(LeaderId|ReplicaNodes)",
             lambda d: after(d, "now: cancelled")
             and sorted(d.structs[0]["ReplicaNodes"]) == sorted(d.structs[1]["ReplicaNodes"])),
@@ -137,7 +140,7 @@ ALLOWED = [
 
     # Consumer groups and transactions
     Allowed("Coordinator", r"FindCoordinator\.(Coordinators\.)?(NodeId|Port)"),
-    Allowed("Coordinator epoch", r".*\.CoordinatorEpoch", lambda d: d.walrus in (-1, bytes(4))),
+    Allowed("Coordinator epoch", r".*\.CoordinatorEpoch", lambda d: d.walrus in (-1, 0, bytes(4))),
     Allowed("DescribeTransactions", r"DescribeTransactions\.TransactionStates\.Topics",
             lambda d: d.path.endswith("[__consumer_offsets]")),
     Allowed("Group configs", CONFIGS, lambda d: asked(d, "ResourceType") == 32

@@ -1,11 +1,26 @@
 #include "walrus/broker/types.h"
 
+#include <charconv>
+
 namespace walrus::broker {
 
 std::uint64_t lag(Offset committed, const PartitionInfo& partition) {
     constexpr std::int64_t kBeginning = -2;
     if (client_offset(committed) == kBeginning) committed = partition.log_start_offset;
     return partition.high_watermark > committed ? partition.high_watermark - committed : 0;
+}
+
+BrokerAddress broker_address(BrokerId id, std::string_view text) {
+    BrokerAddress address{.id = id};
+    const std::size_t colon = text.rfind(':');
+    std::string_view host = text.substr(0, colon);
+    if (host.size() >= 2 && host.front() == '[' && host.back() == ']')
+        host = host.substr(1, host.size() - 2);
+    address.kafka_host = host;
+    if (colon == std::string_view::npos) return address;
+    const std::string_view port = text.substr(colon + 1);
+    std::from_chars(port.data(), port.data() + port.size(), address.kafka_port);
+    return address;
 }
 
 }  // namespace walrus::broker

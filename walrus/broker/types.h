@@ -132,6 +132,16 @@ struct BrokerAddress {
     bool is_in_metadata = true;  // A Metadata response lists it.
 };
 
+// Returns the address of a broker that advertises "HOST:PORT" or "[HOST]:PORT".
+BrokerAddress broker_address(BrokerId id, std::string_view text);
+
+// The leader of a partition, for a client that has reached another broker.
+struct CurrentLeader {
+    BrokerAddress address = {};
+    std::int32_t epoch = kNoClientEpoch;
+    std::string listeners = {};  // The text of the broker's listeners_note().
+};
+
 // The log on which the nodes of a cluster agree about everything but records.
 struct MetadataLogInfo {
     std::uint64_t term = 0;

@@ -6,6 +6,7 @@
 #include "walrus/base/assert.h"
 #include "walrus/broker/notes.h"
 #include "walrus/broker/shards/shard_client.h"
+#include "walrus/cluster/metadata/racks.h"
 
 namespace walrus::broker {
 namespace {
@@ -71,6 +72,24 @@ public:
     bool knows_controller(const PartitionRoute& route) override {
         const member::PartitionHost* const host = host_of(route);
         return host != nullptr && host->controller() != cluster::kNobody;
+    }
+
+    std::shared_ptr<const CurrentLeader> other_leader(const PartitionRoute& route) override {
+        const member::PartitionHost* const host = host_of(route);
+        if (host == nullptr) return nullptr;
+        const Core& core = shards_[route.shard]->broker()->core();
+        const cluster::Topic* const partition = core.topic(route.id);
+        if (partition == nullptr) return nullptr;
+        const cluster::NodeId id = core.leader_of(*partition);
+        if (id == cluster::kNobody || id == core.self() || host->is_unreachable(id)) return nullptr;
+        auto leader = std::make_shared<CurrentLeader>();
+        leader->address =
+            broker_address(static_cast<BrokerId>(id), core.state().node(id)->kafka_address);
+        if (const std::string_view rack = cluster::rack_of(core.state().data(), id); !rack.empty())
+            leader->address.rack = rack;
+        leader->epoch = static_cast<std::int32_t>(partition->last().leader_epoch);
+        leader->listeners = host->lock_notes().note(listeners_note(leader->address.id)).text;
+        return leader;
     }
 
 private:

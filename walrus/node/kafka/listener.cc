@@ -18,6 +18,15 @@ bool split_address(const std::string& text, std::string& host, std::uint16_t& po
     return is_one;
 }
 
+// Sets the host and port from a result of advertised_lines().  Returns false if that lacks the
+// listener.
+bool find_advertised(const std::string& text, const Listener& listener, broker::BrokerAddress& to) {
+    std::istringstream lines(text);
+    for (std::string name, address; lines >> name >> address;)
+        if (name == listener.name) return split_address(address, to.kafka_host, to.kafka_port);
+    return false;
+}
+
 Result<Listener> parse_listener(const std::string& text) {
     const auto wrong = [&](const std::string& why) {
         return Error{Errc::kInvalidArgument, "kafka_listeners: '" + text + "' " + why};
@@ -69,14 +78,27 @@ broker::ClusterDescription cluster_at(broker::Broker& broker, const Listener* li
     broker::ClusterDescription cluster = broker.cluster();
     if (listener == nullptr || broker.notebook() == nullptr) return cluster;
     for (broker::BrokerAddress node : std::exchange(cluster.brokers, {})) {
-        std::istringstream lines{node.id == cluster.self ? advertised_lines({*listener})
-                                                         : std::string(broker.notebook()->read(
-                                                               broker::listeners_note(node.id)))};
-        for (std::string name, address; lines >> name >> address;)
-            if (name == listener->name && split_address(address, node.kafka_host, node.kafka_port))
-                cluster.brokers.push_back(node);
+        const std::string lines =
+            node.id == cluster.self
+                ? advertised_lines({*listener})
+                : std::string(broker.notebook()->read(broker::listeners_note(node.id)));
+        if (find_advertised(lines, *listener, node)) cluster.brokers.push_back(node);
     }
     return cluster;
+}
+
+protocol::kafka::LeaderHint hint_leader(const broker::CurrentLeader& leader,
+                                        const Listener* listener,
+                                        std::vector<protocol::kafka::LeaderEndpoint>& endpoints) {
+    if (std::ranges::count(endpoints, leader.address.id,
+                           &protocol::kafka::LeaderEndpoint::node_id) == 0) {
+        broker::BrokerAddress address = leader.address;
+        if (listener != nullptr && !find_advertised(leader.listeners, *listener, address))
+            return {};
+        if (address.kafka_port == 0) return {};
+        endpoints.push_back({address.id, address.kafka_host, address.kafka_port, address.rack});
+    }
+    return {leader.address.id, leader.epoch};
 }
 
 }  // namespace walrus::node::kafka

@@ -8,6 +8,7 @@
 
 #include "walrus/broker/broker.h"
 #include "walrus/net/tls/tls_context.h"
+#include "walrus/protocol/kafka/wire.h"
 
 namespace walrus::node::kafka {
 
@@ -32,5 +33,10 @@ Result<std::vector<Listener>> parse_listeners(std::string_view text);
 std::string advertised_lines(const std::vector<Listener>& listeners);
 // As the clients of `listener` reach it (null: those of kafka_port): without nodes that lack it.
 broker::ClusterDescription cluster_at(broker::Broker& broker, const Listener* listener);
+// Returns the hint that names `leader`, and adds the leader's address at `listener` to `endpoints`
+// unless it is there.  Returns no hint if the leader lacks the listener.
+protocol::kafka::LeaderHint hint_leader(const broker::CurrentLeader& leader,
+                                        const Listener* listener,
+                                        std::vector<protocol::kafka::LeaderEndpoint>& endpoints);
 
 }  // namespace walrus::node::kafka

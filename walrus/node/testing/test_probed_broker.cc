@@ -117,6 +117,7 @@ public:
         info.leader = leader_;
         return info;
     }
+    PartitionInfo replica_info() const override { return info(); }
     bool is_led_here() const override { return real_.is_led_here(); }
     Assignment assignment() const override { return real_.assignment(); }
     void delete_records(Offset offset, StatusCallback done) override {
@@ -170,6 +171,9 @@ public:
     }
     bool knows_controller(const PartitionRoute& route) override {
         return real_->knows_controller(route);
+    }
+    std::shared_ptr<const CurrentLeader> other_leader(const PartitionRoute& route) override {
+        return real_->other_leader(route);
     }
 
 private:

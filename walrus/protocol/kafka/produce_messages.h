@@ -54,12 +54,16 @@ struct ProducePartitionResponse {
     std::int64_t log_start_offset = -1;
     std::vector<RecordError> record_errors = {};
     std::optional<std::string> error_message = {};
+    LeaderHint current_leader = {};  // From version 10.
 
     static void fields(auto& io, auto& m) {
         io(m.index, m.error, m.base_offset);
         if (io.version() >= 2) io(m.log_append_time_ms);
         if (io.version() >= 5) io(m.log_start_offset);
         if (io.version() >= 8) io(m.record_errors, m.error_message);
+    }
+    void write_tags(Writer& out) const {
+        out.optional_tag(current_leader.id >= 0, 0, current_leader);
     }
 };
 
@@ -79,11 +83,13 @@ struct ProduceResponse {
     static constexpr ApiKey kKey = ApiKey::kProduce;
     std::vector<ProduceTopicResponse> topics = {};
     std::int32_t throttle_time_ms = 0;
+    std::vector<LeaderEndpoint> endpoints = {};  // The brokers that the leader hints name.
 
     static void fields(auto& io, auto& m) {
         io(m.topics);
         if (io.version() >= 1) io(m.throttle_time_ms);
     }
+    void write_tags(Writer& out) const { out.optional_tag(!endpoints.empty(), 0, endpoints); }
 };
 
 struct InitProducerIdRequest {

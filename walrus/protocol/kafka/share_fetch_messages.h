@@ -64,15 +64,6 @@ struct ShareLeader {
     static void fields(auto& io, auto& m) { io(m.id, m.epoch); }
 };
 
-struct ShareLeaderEndpoint {
-    std::int32_t node_id = 0;
-    std::string host = {};
-    std::int32_t port = 0;
-    std::optional<std::string> rack = {};
-
-    static void fields(auto& io, auto& m) { io(m.node_id, m.host, m.port, m.rack); }
-};
-
 struct AcquiredRecords {
     std::int64_t first_offset = 0;
     std::int64_t last_offset = 0;
@@ -111,7 +102,7 @@ struct ShareFetchResponse {
     std::optional<std::string> error_message = {};
     std::int32_t lock_timeout_ms = 0;
     std::vector<ShareFetchTopic> topics = {};
-    std::vector<ShareLeaderEndpoint> endpoints = {};
+    std::vector<LeaderEndpoint> endpoints = {};
 
     static void fields(auto& io, auto& m) {
         io(m.throttle_time_ms, m.error, m.error_message, m.lock_timeout_ms, m.topics, m.endpoints);
@@ -156,7 +147,7 @@ struct ShareAcknowledgeResponse {
     std::optional<std::string> error_message = {};
     std::int32_t lock_timeout_ms = 0;
     std::vector<ShareAcknowledgeTopic> topics = {};
-    std::vector<ShareLeaderEndpoint> endpoints = {};
+    std::vector<LeaderEndpoint> endpoints = {};
 
     static void fields(auto& io, auto& m) {
         io(m.throttle_time_ms, m.error, m.error_message);

@@ -187,6 +187,12 @@ public:
         uvarint(static_cast<std::uint32_t>(bytes.size()));
         out_ += bytes;
     }
+    // Writes the tagged fields of a struct that has at most this one.
+    template <class T>
+    void optional_tag(bool is_present, std::uint32_t tag, const T& value) {
+        uvarint(is_present ? 1 : 0);
+        if (is_present) tagged(tag, value);
+    }
 
 private:
     template <class T>
@@ -238,6 +244,24 @@ private:
     std::string& out_;
     const std::int16_t version_;
     const bool is_flexible_;
+};
+
+// Leader hints (KIP-951) are tagged fields of Produce and Fetch responses, so they are only
+// written.
+struct LeaderHint {
+    std::int32_t id = -1;  // It is -1 if there is no hint.
+    std::int32_t epoch = -1;
+
+    static void fields(auto& io, auto& m) { io(m.id, m.epoch); }
+};
+
+struct LeaderEndpoint {
+    std::int32_t node_id = 0;
+    std::string host = {};
+    std::int32_t port = 0;
+    std::optional<std::string> rack = {};
+
+    static void fields(auto& io, auto& m) { io(m.node_id, m.host, m.port, m.rack); }
 };
 
 }  // namespace walrus::protocol::kafka

@@ -148,6 +148,7 @@ void FetchHandler::answer_now() {
 }
 
 void FetchHandler::resume() {
+    const RequestMeter::Timer timer(fetch_.call.meter);
     if (stage_ == Stage::kNoRequest || std::exchange(is_working_, true)) return;
     std::size_t work = 0;
     bool has_more = true;
@@ -242,6 +243,7 @@ void FetchHandler::begin_answer() {
     Call& call = fetch_.call;
     call.end_fetch(fetch_.flags.is_over_quota);
     reply_.set_throttle_time_ms(call.report_throttle_ms());
+    reply_.set_listener(call.listener);
     reply_.begin(call.version, call.correlation_id, session_error_, topics,
                  is_valid ? session_.id() : 0);
 }

@@ -17,6 +17,7 @@ void FetchReply::begin(std::int16_t version, std::int32_t correlation_id, ErrorC
     has_topic_ = false;
     bytes_ = begin_response(ApiKey::kFetch, version, correlation_id);
     records_.clear();
+    endpoints_.clear();
     record_bytes_ = 0;
     Writer out = writer();
     const FetchResponse head{
@@ -92,12 +93,18 @@ void FetchReply::encode(FetchPart& part, bool is_read_committed) {
         record_bytes_ += part.size_bytes;
         records_.push_back({bytes_.size(), std::move(part.pieces), std::move(part.owner)});
     }
-    if (is_flexible_) out.tags();
+    constexpr std::int16_t kFirstVersionWithHints = 16;  // KIP-951
+    constexpr std::uint32_t kCurrentLeaderTag = 1;
+    const auto leader = std::exchange(part.leader, nullptr);
+    const bool has_hint =
+        leader != nullptr && part.error != ErrorCode::kNone && version_ >= kFirstVersionWithHints;
+    const LeaderHint hint = has_hint ? hint_leader(*leader, listener_, endpoints_) : LeaderHint();
+    if (is_flexible_) out.optional_tag(hint.id >= 0, kCurrentLeaderTag, hint);
 }
 
 net::Reply FetchReply::finish() {
     end_topic();
-    if (is_flexible_) writer().tags();
+    if (is_flexible_) writer().optional_tag(!endpoints_.empty(), 0, endpoints_);
     // The frame's length, which stands first, does not count itself.
     std::string length;
     Writer(length, 0,

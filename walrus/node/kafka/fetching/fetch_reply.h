@@ -9,6 +9,7 @@
 
 #include "walrus/broker/types.h"
 #include "walrus/net/connection_handler.h"
+#include "walrus/node/kafka/listener.h"
 #include "walrus/protocol/kafka/fetch_messages.h"
 #include "walrus/records/transaction_ledger.h"
 
@@ -44,6 +45,7 @@ struct FetchPart {
     std::vector<records::AbortedRange> aborted = {};
     std::int32_t preferred_replica = -1;  // The broker from which the consumer should read instead.
     IdleEncoding idle = {};               // FetchReply keeps it up to date.
+    std::shared_ptr<const broker::CurrentLeader> leader = {};  // A hint beside the error.
 };
 
 // Makes the same bytes as encode_response() of a whole FetchResponse.  Records are not copied,
@@ -56,6 +58,8 @@ public:
                std::size_t topics, std::int32_t session_id = 0);
     // Sets the throttle_time_ms of the next response.  Call this before begin().
     void set_throttle_time_ms(std::int32_t time_ms) { throttle_time_ms_ = time_ms; }
+    // Sets the listener whose addresses the leader hints use.
+    void set_listener(const Listener* listener) { listener_ = listener; }
     // Starts a topic, which is named as in the request.
     void add_topic(const protocol::kafka::FetchTopic& asked, std::size_t partitions);
     // The topic's next partition; what the part holds is taken.
@@ -84,6 +88,8 @@ private:
     std::string bytes_;
     std::vector<Records> records_;  // That are not copied.
     std::uint64_t record_bytes_ = 0;
+    const Listener* listener_ = nullptr;
+    std::vector<protocol::kafka::LeaderEndpoint> endpoints_;
 };
 
 }  // namespace walrus::node::kafka

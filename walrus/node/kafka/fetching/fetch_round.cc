@@ -139,7 +139,8 @@ ReadCall& FetchRound::call_to(std::uint32_t loop) {
                      .connection_loop = service_.number,
                      .rack = fetch_.request.rack_id,
                      .options = {fetch_.request.isolation_level != 0, first_fetch_ms_},
-                     .wants_records = wants_records_});
+                     .wants_records = wants_records_,
+                     .meter = fetch_.call.meter});
     return *calls_[loop];
 }
 
@@ -158,7 +159,8 @@ std::variant<broker::PartitionRoute, ErrorCode> FetchRound::route_of(FetchEntry&
         const std::string* const name = service_.broker->topic_name(entry.topic->id);
         topic = name == nullptr ? std::string_view() : std::string_view(*name);
     }
-    if (!topic.empty() && !call.asker.may(Operation::kRead, Resource::kTopic, topic))
+    const bool is_unknown_id = topic.empty() && call.version >= kTopicsById;
+    if (!is_unknown_id && !call.asker.may(Operation::kRead, Resource::kTopic, topic))
         return ErrorCode::kTopicAuthorizationFailed;
     const auto route = service_.broker->route(topic, entry.asked.index);
     if (!route) return unknown_partition(call.version, topic);
@@ -228,6 +230,7 @@ bool FetchRound::merge(FetchEntry& entry, PartitionRead& read) {
     if (read.outcome == Outcome::kRedirected) return redirect(entry, read);
     if (read.outcome == Outcome::kError) {
         fail(entry, read.error);
+        entry.found.leader = std::move(read.leader);
         return false;
     }
     if (merge_batches(entry, read)) return true;

@@ -51,6 +51,7 @@ void ShardReads::start(std::uint32_t loop, std::shared_ptr<ReadCall> call) {
 
 // This is a loop and not a recursion, because most reads complete within the call.
 void ShardReads::resume(const std::shared_ptr<ReadCall>& call) {
+    const RequestMeter::Timer timer(call->meter);
     if (call->is_running || call->fetch.expired()) return;
     call->is_running = true;
     const auto has_more = [&] {
@@ -72,6 +73,8 @@ std::size_t ShardReads::read_next(const std::shared_ptr<ReadCall>& call) {
     const auto end_with = [&](Outcome outcome, ErrorCode error) {
         read.outcome = outcome;
         read.error = error;
+        if (error == ErrorCode::kNotLeaderOrFollower || error == ErrorCode::kFencedLeaderEpoch)
+            read.leader = service_.broker->other_leader(read.route);
         ++call->next;
         return std::size_t{1};
     };

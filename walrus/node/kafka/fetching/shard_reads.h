@@ -44,6 +44,7 @@ struct PartitionRead {
     broker::ReadRoute replicas = {};
     std::uint64_t granted_bytes = 0;  // The limit of the read, which only a single batch exceeds.
     broker::FetchedBatches batches = {};
+    std::shared_ptr<const broker::CurrentLeader> leader = {};  // It is set with some errors.
 };
 
 // The reads of one fetch on one loop.  Only that loop may use the call until it has returned.
@@ -57,6 +58,7 @@ struct ReadCall {
     bool wants_records = false;
     std::uint64_t bytes_left = 0;
     std::vector<PartitionRead> reads = {};
+    std::shared_ptr<RequestMeter> meter = {};
 
     // The progress on the partitions' loop.
     std::size_t next = 0;

@@ -37,6 +37,7 @@ struct PendingAppend {
     bool is_client_moving = false;  // See Resends::asks_for_leaders().
     bool is_in_flight = false;
     protocol::kafka::ProducePartitionResponse outcome = {};
+    std::shared_ptr<const broker::CurrentLeader> leader = {};  // It is a part of the outcome.
 };
 
 struct PendingProduce {
@@ -47,6 +48,7 @@ struct PendingProduce {
     std::uint32_t loop = 0;  // The connection's loop.
     const SharedService* service = nullptr;
     std::shared_ptr<ProduceSource> source;
+    std::shared_ptr<RequestMeter> meter;
     std::shared_ptr<const void> frame;  // It owns the batches once they outlive the receive buffer.
     std::size_t frame_bytes = 0;
     std::uint64_t arrival_ms = 0;

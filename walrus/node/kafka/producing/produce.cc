@@ -54,7 +54,8 @@ ErrorCode check_append(const PendingAppend& append) {
         (!name || !asker.may(Operation::kWrite, Resource::kTransaction, *name)))
         return ErrorCode::kTransactionalIdAuthorizationFailed;
     const std::string& topic = request.topics[append.topic].name;
-    if (!topic.empty() && !asker.may(Operation::kWrite, Resource::kTopic, topic))
+    const bool is_unknown_id = topic.empty() && pending.version >= kTopicsById;
+    if (!is_unknown_id && !asker.may(Operation::kWrite, Resource::kTopic, topic))
         return ErrorCode::kTopicAuthorizationFailed;
     return is_truncated(append.batch) ? ErrorCode::kInvalidRecord : ErrorCode::kNone;
 }
@@ -140,6 +141,7 @@ Status Produces::handle(const RequestFrame& frame, Call& call,
         now_ms + static_cast<std::uint64_t>(std::max(pending.request.timeout_ms, 0));
     pending.call = std::move(call);
     pending.source = source;
+    pending.meter = pending.call.meter;
     prepare(pending, frame);
     if (!source->is_scheduled && dispatch_slice(pending, now_ms + kSliceMs)) return {};
     keep_frame(pending, true);
@@ -154,6 +156,7 @@ void Produces::prepare(PendingProduce& pending, const RequestFrame& frame) {
     pending.memory = pending.call.slot.take_memory();
     pending.has_timed_out.store(false, std::memory_order_relaxed);
     pending.appends.clear();
+    pending.response.endpoints.clear();
     pending.frame_bytes = pending.dispatched = 0;
     pending.response.topics.resize(request.topics.size());
     for (std::uint32_t t = 0; t < request.topics.size(); ++t) {
@@ -172,6 +175,7 @@ void Produces::prepare(PendingProduce& pending, const RequestFrame& frame) {
 }
 
 bool Produces::dispatch_slice(PendingProduce& pending, std::uint64_t end_ms) {
+    const RequestMeter::Timer timer(pending.meter);
     const std::size_t end = std::min(pending.appends.size(), pending.dispatched + kAppendsPerSlice);
     bool has_time = true;
     while (pending.dispatched < end && has_time) {
@@ -230,6 +234,9 @@ void Produces::dispatch(PendingAppend& append) {
 void Produces::finish(PendingAppend& append) {
     PendingProduce& pending = *append.request;
     append.is_in_flight = false;
+    if (append.leader != nullptr)
+        append.outcome.current_leader =
+            hint_leader(*append.leader, pending.call.listener, pending.response.endpoints);
     pending.response_of(append) = std::move(append.outcome);
     count_down(pending);
 }
@@ -240,6 +247,7 @@ void Produces::count_down(PendingProduce& pending) {
     pending.memory.resize(0);
     pending.frame = nullptr;
     pending.source = nullptr;
+    pending.meter = nullptr;
     if (pending.appends.capacity() > kAppendsPerSlice) {
         pending.appends = std::vector<PendingAppend>();
         pending.request = {};

@@ -7,6 +7,7 @@ using namespace protocol::kafka;
 
 namespace {
 
+constexpr std::int16_t kFirstProduceVersionWithHints = 10;  // KIP-951
 constexpr std::int16_t kVersionWithAbortableError = 11;
 constexpr std::int16_t kFirstVersionThatAddsPartitions = 12;  // KIP-890
 
@@ -56,6 +57,7 @@ ErrorCode check_order_and_producer(const LoopService& service, const PendingAppe
 
 void Produces::store(PendingAppend& append) {
     PendingProduce& pending = *append.request;
+    const RequestMeter::Timer timer(pending.meter);
     append.outcome.error = check_order_and_producer(service_, append);
     if (append.outcome.error != ErrorCode::kNone) return report(append);
     broker::Partition* const partition = service_.broker->find(append.route);
@@ -108,6 +110,9 @@ void Produces::on_stored(void* context, const broker::AppendResult& result) {
 }
 
 void Produces::report(PendingAppend& append) {
+    if (append.outcome.error == ErrorCode::kNotLeaderOrFollower &&
+        append.request->version >= kFirstProduceVersionWithHints)
+        append.leader = service_.broker->other_leader(append.route);
     const std::uint32_t origin = append.request->loop;
     if (origin == service_.number) return finish(append);
     outcomes_.send(origin, &append);
