@@ -33,7 +33,8 @@ struct ClusterBrokerOptions {
     std::uint64_t compaction_interval_ms = 15'000;
     // Memory for the keys of one compaction; where there are more, the next one goes on.
     std::uint64_t compaction_key_bytes = 128 << 20;
-    std::uint64_t tail_cache_bytes = 2 << 20;  // The limit for the TailCaches of all shards.
+    std::uint64_t tail_cache_bytes = 2 << 20;       // The limit for the TailCaches of all shards.
+    std::uint64_t fine_time_index_bytes = 1 << 20;  // The same for their FineTimeIndexes.
     // Kafka: transaction.max.timeout.ms.
     std::uint64_t transaction_max_timeout_ms = 900'000;
     // Kafka: transactional.id.expiration.ms.
@@ -49,6 +50,8 @@ struct ClusterBrokerOptions {
     std::uint64_t remote_cache_bytes = 256 << 20;  // For the records that are downloaded from it.
     ShareOptions share = {};
 
+    // Runs the recompression of a batch on another thread.  If it is empty, the loop does that.
+    std::function<void(std::function<void()>)> run_compression = {};
     // This node begins or ends to coordinate groups: their members in memory are to be forgotten.
     std::function<void()> coordinator_changed = {};
     // It is called after new metadata has been applied, before any client hears of the change.

@@ -14,9 +14,11 @@
 #include "walrus/broker/counters.h"
 #include "walrus/broker/partition/local_reads.h"
 #include "walrus/broker/partition/tail_cache.h"
+#include "walrus/broker/partition/time_index.h"
 #include "walrus/broker/partition/waiting_room.h"
 #include "walrus/broker/topics/cluster_configs.h"
 #include "walrus/broker/topics/topic_names.h"
+#include "walrus/cluster/member/jobs.h"
 #include "walrus/cluster/member/member.h"
 #include "walrus/net/loop.h"
 
@@ -60,6 +62,8 @@ struct Core {
     WaitingRoom room{options.max_waiting_bytes, waiting_bytes, loop};
     LocalReads reads = {};
     TailCache tails = TailCache(options.tail_cache_bytes);
+    FineTimeIndexes fine_times = FineTimeIndexes(options.fine_time_index_bytes);
+    member::Jobs compressions{loop, options.run_compression};
     std::shared_ptr<ReadLeases> read_leases = {};      // Null until a follower read needs it.
     std::shared_ptr<RemoteReader> remote_reader = {};  // Null until a read needs it.
     ShardCounters counters = {};

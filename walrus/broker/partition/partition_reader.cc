@@ -38,6 +38,11 @@ void PartitionReader::note_committed(const cluster::Topic* found, const cluster:
     if (!view) return;
     if (found != nullptr) set_time_resolution(*found);
     times_.add(offset, offset + batch.records, bytes.size(), view->max_timestamp());
+    // A search reads a small partition at once, so that needs no fine index.
+    if (times_.size() != 1 ||
+        times_.stretches().front().size_bytes > FineTimeIndexes::kStretchBytes)
+        core_.fine_times.add(partition_.place().topic,
+                             {offset, offset + batch.records, bytes.size(), view->max_timestamp()});
     // The tail cache does not report aborted transactions.
     if (found == nullptr || offset < found->last().base || view->is_transactional()) return;
     if (view->has_gaps()) return;  // The tail cache does not report gaps to the fetch handler.
@@ -196,6 +201,7 @@ void PartitionReader::set_time_resolution(const cluster::Topic& found) {
 SearchRange PartitionReader::prepare_time_search() {
     const cluster::Topic& found = *partition_.topic();
     set_time_resolution(found);
+    core_.fine_times.trim(found.id, found.log_start_offset());
     // The local replicas know the times of earlier leaders' records.  A search reads the rest,
     // which includes stretches that may mix batches from the future with ordinary ones.
     if (!std::exchange(has_replica_times_, true)) {
@@ -216,7 +222,9 @@ void PartitionReader::offset_at(std::int64_t timestamp_ms, TimeCallback done) {
         if (const Status status = self->partition_.usable(); !status) return done(status.error());
         SearchRange range = self->prepare_time_search();
         range.from = std::max(range.from, *from);
-        search_time(self->partition_, self->times_, range, timestamp_ms, done);
+        search_time(self->partition_,
+                    {self->times_, self->core_.fine_times, self->partition_.place().topic}, range,
+                    timestamp_ms, done);
     };
     if (!partition_.topic()->is_remote(start)) return search(start);
     const Result<RemoteReader*> remote = RemoteReader::of(core_);

@@ -11,6 +11,11 @@ namespace {
 
 constexpr std::size_t kEncodedStretch = 4 * sizeof(std::uint64_t);
 
+std::uint64_t index_memory_bytes(const TimeIndex& index) {
+    constexpr std::size_t kMapNodeBytes = 64;
+    return kMapNodeBytes + sizeof index + index.stretches().capacity() * sizeof(TimeIndex::Stretch);
+}
+
 }  // namespace
 
 bool TimeIndex::may_join(const Stretch& first, const Stretch& second) const {
@@ -52,8 +57,8 @@ void TimeIndex::add(Offset from, Offset to, std::uint64_t size_bytes, std::int64
 }
 
 void TimeIndex::coarsen() {
-    constexpr std::size_t kEnough = kMaxStretches / 4 * 3;
-    for (int doubled = 0; doubled < 8 && stretches_.size() > kEnough; ++doubled) {
+    const std::size_t enough = stretches_.size() / 4 * 3;
+    for (int doubled = 0; doubled < 8 && stretches_.size() > enough; ++doubled) {
         stretch_bytes_ *= 2;
         auto last = stretches_.begin();
         for (auto each = std::next(last); each != stretches_.end(); ++each) {
@@ -65,8 +70,9 @@ void TimeIndex::coarsen() {
         stretches_.erase(std::next(last), stretches_.end());
     }
     // Torn into pieces by what is not known between them: the older half can be read again.
-    if (stretches_.size() > kEnough)
-        stretches_.erase(stretches_.begin(), stretches_.begin() + kMaxStretches / 2);
+    if (stretches_.size() > enough)
+        stretches_.erase(stretches_.begin(), stretches_.end() - std::ssize(stretches_) / 2);
+    stretches_.shrink_to_fit();
 }
 
 void TimeIndex::trim(Offset start) {
@@ -127,6 +133,42 @@ Result<TimeIndex> TimeIndex::decode(Bytes bytes) {
         index.stretches_.push_back(each);
     }
     return index;
+}
+
+void FineTimeIndexes::add(std::uint64_t partition, const TimeIndex::Stretch& stretch) {
+    const auto [entry, is_new] = indexes_.try_emplace(partition, kStretchBytes);
+    TimeIndex& index = entry->second;
+    if (!is_new) memory_bytes_ -= index_memory_bytes(index);
+    index.add(stretch.from, stretch.to, stretch.size_bytes, stretch.latest_ms);
+    memory_bytes_ += index_memory_bytes(index);
+    if (index.stretch_bytes() >= TimeIndex::kStretchBytes) erase(partition);
+    while (memory_bytes_ > limit_bytes_) shrink_next();
+}
+
+void FineTimeIndexes::shrink_next() {
+    auto entry = indexes_.upper_bound(last_shrunk_);
+    if (entry == indexes_.end()) entry = indexes_.begin();
+    last_shrunk_ = entry->first;
+    TimeIndex& index = entry->second;
+    memory_bytes_ -= index_memory_bytes(index);
+    index.coarsen();
+    memory_bytes_ += index_memory_bytes(index);
+    if (index.size() == 0 || index.stretch_bytes() >= TimeIndex::kStretchBytes) erase(last_shrunk_);
+}
+
+void FineTimeIndexes::trim(std::uint64_t partition, Offset start) {
+    if (const auto entry = indexes_.find(partition); entry != indexes_.end())
+        entry->second.trim(start);
+}
+
+void FineTimeIndexes::erase(std::uint64_t partition) {
+    if (const auto entry = indexes_.extract(partition))
+        memory_bytes_ -= index_memory_bytes(entry.mapped());
+}
+
+const TimeIndex* FineTimeIndexes::find(std::uint64_t partition) const {
+    const auto entry = indexes_.find(partition);
+    return entry == indexes_.end() ? nullptr : &entry->second;
 }
 
 }  // namespace walrus::broker

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -32,6 +33,9 @@ public:
         bool operator==(const Stretch&) const = default;
     };
 
+    TimeIndex() = default;
+    explicit TimeIndex(std::uint64_t stretch_bytes) : stretch_bytes_(stretch_bytes) {}
+
     // Limits which records later calls of add() put into one stretch.  Retention deletes whole
     // stretches, so `span_ms` bounds how late a record expires.
     struct Resolution {
@@ -47,6 +51,8 @@ public:
     void add(Offset from, Offset to, std::uint64_t size_bytes, std::int64_t latest_ms);
     // Forgets what lies before `start`.
     void trim(Offset start);
+    // Frees at least a quarter of the memory, by joining stretches or else by forgetting some.
+    void coarsen();
 
     // The first offset, `from` or one behind it, that is not known to lie among older records.
     Offset skip_older(Offset from, std::int64_t timestamp_ms) const;
@@ -55,6 +61,7 @@ public:
     const Stretch* find(Offset offset) const;
 
     std::size_t size() const { return stretches_.size(); }
+    std::uint64_t stretch_bytes() const { return stretch_bytes_; }
     const std::vector<Stretch>& stretches() const { return stretches_; }
 
     std::string encode() const;
@@ -72,7 +79,6 @@ private:
     // Returns true if the stretch stays within the resolution when it is extended to `latest_ms`.
     bool is_within_span(const Stretch& stretch, std::int64_t latest_ms);
     static void join(Stretch& first, const Stretch& second);
-    void coarsen();
 
     std::vector<Stretch> stretches_;  // Invariant: ascending, none empty, none over another.
     std::uint64_t stretch_bytes_ = kStretchBytes;
@@ -80,6 +86,34 @@ private:
     // The stretch that grew last, and its latest timestamp when it began to grow.
     Offset growing_from_{UINT64_MAX};
     std::int64_t growing_since_ms_ = 0;
+};
+
+// A second TimeIndex for the partitions of one shard, with which a search reads about one batch.
+// These indexes share a memory limit.  At the limit, they take turns at becoming coarser, and an
+// index is dropped when it is no finer than the partition's own.  Used by one thread at a time.
+class FineTimeIndexes {
+public:
+    static constexpr std::uint64_t kStretchBytes = 16 << 10;
+
+    explicit FineTimeIndexes(std::uint64_t limit_bytes) : limit_bytes_(limit_bytes) {}
+
+    // These two call the TimeIndex method of the same name.
+    void add(std::uint64_t partition, const TimeIndex::Stretch& stretch);
+    void trim(std::uint64_t partition, Offset start);
+    void erase(std::uint64_t partition);
+
+    // Returns null if the partition has no index.  The result is valid until the next change.
+    const TimeIndex* find(std::uint64_t partition) const;
+    std::uint64_t memory_bytes() const { return memory_bytes_; }
+
+private:
+    // Coarsens or drops the index whose turn it is.
+    void shrink_next();
+
+    const std::uint64_t limit_bytes_;
+    std::map<std::uint64_t, TimeIndex> indexes_;
+    std::uint64_t memory_bytes_ = 0;
+    std::uint64_t last_shrunk_ = 0;
 };
 
 }  // namespace walrus::broker

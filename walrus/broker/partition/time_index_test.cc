@@ -80,5 +80,26 @@ TEST(TimeIndex, SurvivesTheRoundTripAndRefusesOtherBytes) {
     EXPECT_FALSE(TimeIndex::decode(as_bytes(backwards)));
 }
 
+TEST(FineTimeIndexes, StayWithinTheirLimitAndNeverSkipAMatch) {
+    constexpr std::uint64_t kLimitBytes = 32 << 10;
+    for (const std::uint64_t partitions : {3U, 500U}) {
+        FineTimeIndexes indexes(kLimitBytes);
+        for (std::uint64_t offset = 0; offset < 15'000 / partitions; ++offset) {
+            const auto time = static_cast<std::int64_t>(offset);
+            for (std::uint64_t id = 0; id < partitions; ++id) {
+                indexes.add(id, {Offset{offset}, Offset{offset + 1}, 10'000, time});
+                ASSERT_LE(indexes.memory_bytes(), kLimitBytes);
+                const TimeIndex* const index = indexes.find(id);
+                const std::uint64_t found =
+                    index == nullptr ? 0 : index->skip_older({}, time / 2).value;
+                ASSERT_LE(found, offset / 2);
+                ASSERT_TRUE(partitions > 3 || found + 60 > offset / 2) << offset;
+            }
+        }
+        for (std::uint64_t id = 0; id < partitions; ++id) indexes.erase(id);
+        EXPECT_EQ(indexes.memory_bytes(), 0U);
+    }
+}
+
 }  // namespace
 }  // namespace walrus::broker

@@ -16,10 +16,10 @@ constexpr std::uint64_t kMostRead = 4 * kFirstRead;
 
 class TimeSearch : public std::enable_shared_from_this<TimeSearch> {
 public:
-    TimeSearch(Partition& partition, TimeIndex& index, SearchRange range, std::int64_t timestamp_ms,
-               TimeCallback done)
+    TimeSearch(Partition& partition, TimeIndexes indexes, SearchRange range,
+               std::int64_t timestamp_ms, TimeCallback done)
         : partition_(partition),
-          index_(index),
+          indexes_(indexes),
           start_(range.from),
           end_(range.end),
           at_(range.from),
@@ -36,10 +36,16 @@ public:
 
 private:
     void read() {
-        at_ = index_.skip_older(at_, timestamp_ms_);
+        const TimeIndex* const fine = indexes_.fine.find(indexes_.partition);
+        for (Offset before{UINT64_MAX}; std::exchange(before, at_) != at_;) {
+            at_ = indexes_.coarse.skip_older(at_, timestamp_ms_);
+            if (fine != nullptr) at_ = fine->skip_older(at_, timestamp_ms_);
+        }
         if (at_ >= end_) return done_(TimedOffset{end_, {}});
+        const TimeIndex::Stretch* const known = fine == nullptr ? nullptr : fine->find(at_);
         const std::uint64_t bytes =
-            std::exchange(read_bytes_, std::min(2 * read_bytes_, kMostRead));
+            known != nullptr ? std::min(known->size_bytes, kFirstRead)
+                             : std::exchange(read_bytes_, std::min(2 * read_bytes_, kMostRead));
         partition_.fetch(at_, bytes, [self = shared_from_this()](FetchedBatches batches) {
             self->on_read(std::move(batches));
         });
@@ -72,7 +78,9 @@ private:
 
     Result<std::optional<TimedOffset>> look_at(const records::RecordBatchView& batch) {
         const Offset end{static_cast<std::uint64_t>(batch.last_offset()) + 1};
-        index_.add(at_, end, batch.size_bytes(), batch.max_timestamp());
+        indexes_.fine.add(indexes_.partition,
+                          {at_, end, batch.size_bytes(), batch.max_timestamp()});
+        indexes_.coarse.add(at_, end, batch.size_bytes(), batch.max_timestamp());
         at_ = std::max(at_, end);
         if (batch.max_timestamp() < timestamp_ms_) return std::optional<TimedOffset>();
         const auto found =
@@ -85,7 +93,7 @@ private:
     }
 
     Partition& partition_;
-    TimeIndex& index_;
+    const TimeIndexes indexes_;
     Offset start_;  // Of the log, as far as is known.
     const Offset end_;
     Offset at_;
@@ -98,10 +106,10 @@ private:
 
 }  // namespace
 
-void search_time(Partition& partition, TimeIndex& index, SearchRange range,
+void search_time(Partition& partition, TimeIndexes indexes, SearchRange range,
                  std::int64_t timestamp_ms, TimeCallback done) {
-    index.trim(range.from);
-    std::make_shared<TimeSearch>(partition, index, range, timestamp_ms, std::move(done))->go_on();
+    indexes.coarse.trim(range.from);
+    std::make_shared<TimeSearch>(partition, indexes, range, timestamp_ms, std::move(done))->go_on();
 }
 
 }  // namespace walrus::broker

@@ -14,9 +14,15 @@ struct SearchRange {
     Offset end;
 };
 
-// Reads the partition through its fetch(), a little at a time, where `index` does not know better,
-// and adds what it learns: whoever asks again goes on from there.  Both outlive the search.
-void search_time(Partition& partition, TimeIndex& index, SearchRange range,
+struct TimeIndexes {
+    TimeIndex& coarse;
+    FineTimeIndexes& fine;
+    std::uint64_t partition = 0;  // The key in `fine`.
+};
+
+// Reads the parts of the partition that the indexes cannot rule out, and adds them to the indexes.
+// The partition and the indexes must outlive the search.
+void search_time(Partition& partition, TimeIndexes indexes, SearchRange range,
                  std::int64_t timestamp_ms, TimeCallback done);
 
 }  // namespace walrus::broker

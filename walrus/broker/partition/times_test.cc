@@ -74,6 +74,22 @@ TEST_F(TimesTest, TheRecordIsFoundAndNotItsBatch) {
     for (std::int64_t time = 0; time < 45; ++time) check(time);
 }
 
+TEST_F(TimesTest, ASearchReadsOneBatchOfWhatWasAppendedOrSearchedBefore) {
+    create("t");
+    for (std::int64_t time = 0; time < 40; ++time) append("t", {time}, 20'000);
+    const auto bytes_read_for = [&](std::int64_t time) {
+        const std::uint64_t before = world_[1].counters().fetched_bytes;
+        check(time);
+        return world_[1].counters().fetched_bytes - before;
+    };
+    EXPECT_LT(bytes_read_for(20), 21'000U);
+    world_.kill(1);
+    world_.start(1);
+    world_.leader("t");
+    EXPECT_GT(bytes_read_for(20), 21'000U);
+    EXPECT_LT(bytes_read_for(19), 21'000U);
+}
+
 TEST_F(TimesTest, WhatWasDeletedIsNotNamed) {
     create("t");
     append("t", {100, 50, 60, 70});

@@ -19,6 +19,7 @@ void ShardBroker::close() {
     core_.member = nullptr;
     compactor_.close();
     core_.reads.close();
+    core_.compressions.stop();
     if (core_.remote_reader != nullptr) core_.remote_reader->close();
     for (const cluster::TopicId id : partition_ids()) partition(id).close();
     for (const auto& each : deleted_) each->close();
@@ -60,6 +61,7 @@ void ShardBroker::topic_changed(cluster::TopicId id) {
     if (found == partitions_.end() || core_.member == nullptr) return;
     found->second.partition->changed();
     if (core_.topic(id) != nullptr) return publish_until_stable(id);
+    core_.fine_times.erase(id);
     deleted_.push_back(std::move(partitions_.extract(found).mapped().partition));
     core_.counters.partitions = partitions_.size();
     if (std::exchange(is_freeing_, true)) return;

@@ -5,8 +5,8 @@ namespace {
 
 ClusterBrokerOptions shard_options(const MainCore& main) {
     ClusterBrokerOptions options = main.options;
-    for (std::uint64_t* const bytes :
-         {&options.compaction_key_bytes, &options.remote_cache_bytes, &options.tail_cache_bytes})
+    for (std::uint64_t* const bytes : {&options.compaction_key_bytes, &options.remote_cache_bytes,
+                                       &options.tail_cache_bytes, &options.fine_time_index_bytes})
         *bytes /= main.cluster_member->shard_count();
     return options;
 }

@@ -48,6 +48,9 @@ FixedMemory size_fixed_memory(std::uint64_t budget_bytes) {
         .peer_queue_bytes = std::clamp(budget_bytes / 8, mebibytes(16), mebibytes(64)),
         .compaction_key_bytes = std::min(budget_bytes / 16, mebibytes(128)),
         .tail_cache_bytes = std::clamp(budget_bytes / 256, mebibytes(2), mebibytes(64)),
+        .fine_time_index_bytes = std::min(budget_bytes / 512, mebibytes(32)),
+        .compression_threads = static_cast<std::uint32_t>(
+            std::clamp<std::uint64_t>(budget_bytes / mebibytes(512), 1, 8)),
         .admin_buffer_bytes = std::min(budget_bytes / 32, mebibytes(256))};
 }
 
@@ -63,8 +66,8 @@ MemoryPlan plan_memory(const MemoryDemand& demand) {
     MemoryPlan plan;
     plan.reservations = {
         {"write_buffers", demand.wals * demand.ring_size_bytes + kRaftRingBytes},
-        {"read_buffers",
-         demand.wals * wal_read_buffer_bytes(fixed.read_ahead_bytes) + fixed.tail_cache_bytes},
+        {"read_buffers", demand.wals * wal_read_buffer_bytes(fixed.read_ahead_bytes) +
+                             fixed.tail_cache_bytes + fixed.fine_time_index_bytes},
         // The queue to a slow follower refers to the same batches that its leaders keep.
         {"replication", std::max(fixed.follower_lag_bytes, fixed.peer_queue_bytes)},
         {"compaction", fixed.compaction_key_bytes},

@@ -17,6 +17,8 @@ struct FixedMemory {
     std::uint64_t peer_queue_bytes = 64 << 20;      // Unsent bytes for one other broker.
     std::uint64_t compaction_key_bytes = 128 << 20;  // The keys of one compaction pass.
     std::uint64_t tail_cache_bytes = 64 << 20;  // The newest batches of partitions with consumers.
+    std::uint64_t fine_time_index_bytes = 32 << 20;
+    std::uint32_t compression_threads = 8;  // The "decompression" reservation covers this many.
     std::uint64_t admin_buffer_bytes = 256 << 20;  // Requests and responses of the admin listener.
 };
 FixedMemory size_fixed_memory(std::uint64_t budget_bytes);
