@@ -5,7 +5,7 @@ set(remote_sources
   remote/object_format.cc remote/offloader.cc remote/partition_cuts.cc remote/remote_context.cc
   remote/remote_reader.cc remote/remote_storage.cc remote/restore.cc remote/tiering_plan.cc
   remote/topic_restorer.cc remote/uploader.cc remote/topics/history_loader.cc
-  remote/topics/stored_topic.cc remote/upkeep/bucket_scrubber.cc
+  remote/topics/stored_topic.cc remote/upkeep/bucket_scrubber.cc remote/upkeep/replica_discarder.cc
   remote/upkeep/checkpoint_expiry.cc remote/upkeep/object_rewrite.cc remote/upkeep/recaller.cc
   remote/upkeep/rewriter.cc)
 set(remote_tests
@@ -85,7 +85,7 @@ walrus_room(broker
           share/share_group.cc share/share_groups.cc share/share_partition.cc
           share/share_sessions.cc share/state_writer.cc
           groups/group_operations.cc share/share_operations.cc transactions/markers.cc
-          leader_probe.cc
+          leader_probe.cc partition/recompression.cc
   DEPS    walrus::base walrus::cluster_member walrus::cluster_segments walrus::env walrus::net
           walrus::objectstore walrus::protocol walrus::records walrus::wal
   PRIVATE_DEPS fmt::fmt
@@ -110,6 +110,7 @@ walrus_room(broker
           share/share_test.cc groups/group_operations_test.cc cluster_notebook_test.cc
           compaction/lost_outputs_test.cc compaction/compaction_plan_test.cc
           cancel_scope_test.cc peer_questions_test.cc
+          groups/offset_writer_test.cc partition/recompression_test.cc
   TEST_DEPS walrus::testing
   FUZZERS call_fuzz.cc compaction/compaction_fuzz.cc transactions/transaction_fuzz.cc
           upgrade/offset_record_fuzz.cc

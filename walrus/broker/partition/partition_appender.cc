@@ -123,7 +123,8 @@ bool PartitionAppender::append_now(const cluster::Topic& found,
     const cluster::Segment& last = found.last();
     const bool is_at_once = last.replicas.size() == 1 && is_durable_enough(found) &&
                             last.durability != cluster::Durability::kDisk && is_idle();
-    const bool is_as_it_came = checked.is_head_right && !found.config.append_time;
+    const bool is_as_it_came = checked.is_head_right && !found.config.append_time &&
+                               !record_rules_.needs_recompression(checked.bytes);
     if (!is_at_once || !is_as_it_came || checked.producer.is_transactional()) return false;
     if (interrupts_transaction(core_, found.id, checked.producer, checked.records)) return false;
     Append append{.batch = {.records = checked.records,
@@ -211,6 +212,10 @@ void PartitionAppender::submit(const cluster::Topic& found, Append&& append) {
         core_.member->roll_over(partition_.place().topic);
         return hold_back(std::move(append));
     }
+    // This comes first, because the batch's transaction can end during the recompression.
+    if (!append.keeps_codec &&
+        record_rules_.needs_recompression(as_bytes(append.batch.data.text())))
+        return recompress(found, std::move(append));
     if (append.batch.producer.is_transactional() && !admit_transactional(append)) return;
     if (interrupts_transaction(core_, found.id, append.batch.producer, append.batch.records))
         return answer(append, {.outcome = AppendOutcome::kNotInTransaction});
@@ -537,7 +542,7 @@ void PartitionAppender::hold_back(Append&& append) {
 void PartitionAppender::release() {
     if (releasing_) return;
     releasing_ = true;
-    while (!held_.empty() && core_.member != nullptr) {
+    while (!held_.empty() && !is_recompressing_ && core_.member != nullptr) {
         auto first = held_.extract(held_.begin());
         const std::uint64_t number = first.key();
         core_.room.remove(first.mapped().batch.data.size());
@@ -556,6 +561,7 @@ void PartitionAppender::refuse(const Appends& appends, const Error& error) {
 
 // The producer will repeat an append that timed out, and later appends must not overtake it.
 void PartitionAppender::refuse_late() {
+    if (is_recompressing_) return;  // The partition is making progress, which a retry would undo.
     if (held_.empty() || held_.begin()->second.deadline_ms > core_.loop.now_ms()) return;
     refuse(std::exchange(held_, {}),
            append_result({.outcome = cluster::AppendOutcome::kBusy}).status.error());

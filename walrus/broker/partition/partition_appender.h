@@ -59,6 +59,7 @@ private:
         std::int64_t append_time_ms = -1;  // It is -1 if the records keep their timestamps.
         cluster::NodeId sent_to = cluster::kNobody;  // The broker that it was forwarded to.
         bool has_asked_coordinator = false;
+        bool keeps_codec = false;  // Its recompression has failed.
     };
     using Appends = std::map<std::uint64_t, Append>;  // By number.
     // A producer's appends, while one of them waits for the coordinator or for newer metadata.
@@ -76,6 +77,10 @@ private:
     // Returns false, without any effect, if the append cannot complete at once.
     bool append_now(const cluster::Topic& found, const records::CheckedBatch& checked,
                     AppendCallback done);
+    // Holds the append back while a worker thread converts it to the topic's codec.
+    void recompress(const cluster::Topic& found, Append&& append);
+    // Replaces the batch of a held append, or rejects the append, and resumes the held appends.
+    void on_recompressed(std::uint64_t number, Result<std::string> batch);
     void give_time(Append& append) const;
     void on_appended(std::uint64_t ticket, const cluster::AppendDone& done);
     // Answers an append whose outcome is known.  For a duplicate or a forwarded append to a
@@ -121,6 +126,8 @@ private:
     std::uint64_t last_wait_id_ = 0;
     net::TimerId clock_ = 0;
     bool releasing_ = false;
+    // A partition has one such job at a time, so that partitions take turns on the worker threads.
+    bool is_recompressing_ = false;
 
     std::uint64_t forward_until_ms_ = 0;
     std::size_t forwarding_ = 0;  // Counts the forwarded appends in flight.

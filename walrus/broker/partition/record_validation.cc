@@ -72,12 +72,31 @@ std::optional<AppendResult> validate_timestamps(const records::CheckedBatch& bat
         .refused_records = std::move(invalid)};
 }
 
+// A restore or a migration copies batches as they are.  In another codec, a batch that its source
+// has accepted could exceed max.message.bytes.
+std::optional<records::CompressionTarget> compression_of(const ClusterConfigs& configs,
+                                                         const cluster::TopicConfig& config) {
+    using records::Compression;
+    const std::string type = configs.setting(config, "compression.type");
+    if (type == "producer" || configs.setting(config, kGapsConfig) == "true") return std::nullopt;
+    const auto with_level = [&](Compression codec) {
+        const std::string level =
+            configs.setting(config, fmt::format("compression.{}.level", type));
+        return records::CompressionTarget{codec,
+                                          static_cast<int>(config_number(level).value_or(1))};
+    };
+    if (type == "gzip") return with_level(Compression::kGzip);
+    if (type == "lz4") return with_level(Compression::kLz4);
+    if (type == "zstd") return with_level(Compression::kZstd);
+    return records::CompressionTarget{type == "snappy" ? Compression::kSnappy : Compression::kNone};
+}
+
 }  // namespace
 
 RecordRules record_rules(const ClusterConfigs& configs, const cluster::TopicConfig& config) {
-    return {
-        .requires_keys = configs.is_compacted(config),
-        .timestamps = config.append_time ? TimestampLimits() : configs.timestamp_limits(config)};
+    return {.requires_keys = configs.is_compacted(config),
+            .timestamps = config.append_time ? TimestampLimits() : configs.timestamp_limits(config),
+            .compression = compression_of(configs, config)};
 }
 
 std::optional<AppendResult> validate_records(const records::CheckedBatch& batch,

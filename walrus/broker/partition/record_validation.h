@@ -13,6 +13,15 @@ namespace walrus::broker {
 struct RecordRules {
     bool requires_keys = false;       // The topic is compacted.
     TimestampLimits timestamps = {};  // Unlimited if the topic uses LogAppendTime.
+    // It is empty if batches keep the codec of their producer.
+    std::optional<records::CompressionTarget> compression = {};
+
+    // Returns true if the batch must be stored in another codec.  Transaction markers never are.
+    bool needs_recompression(Bytes batch) const {
+        if (!compression) return false;
+        const auto view = records::RecordBatchView::parse(batch);
+        return view && !view->is_control() && view->compression() != compression->codec;
+    }
 };
 
 RecordRules record_rules(const ClusterConfigs& configs, const cluster::TopicConfig& config);

@@ -17,7 +17,6 @@ constexpr std::int64_t kMax = std::numeric_limits<std::int64_t>::max();
 constexpr std::int64_t kMaxInt = std::numeric_limits<std::int32_t>::max();
 constexpr std::int64_t kMostReplicas = 16;  // cluster::kMaxReplicas
 
-constexpr std::string_view kStoredAsTheyCame = "the broker never recompresses batches";
 constexpr std::string_view kNoIndexOfThatKind = "Walrus does not use Kafka's index files";
 constexpr std::string_view kFixedDecompression = "every batch may decompress to 64 MiB";
 
@@ -26,15 +25,15 @@ std::vector<ConfigRule> make_rules() {
     using enum ConfigReach;
     std::vector<ConfigRule> rules = {
         {kCleanupConfig, kList, "delete", kEverywhere, {}, {"delete", "compact"}},
-        {"compression.gzip.level", kInt, "-1", kNowhere, kStoredAsTheyCame, {}, -1, 9},
-        {"compression.lz4.level", kInt, "9", kNowhere, kStoredAsTheyCame, {}, 1, 17},
+        {"compression.gzip.level", kInt, "-1", kEverywhere, {}, {}, -1, 9},
+        {"compression.lz4.level", kInt, "9", kEverywhere, {}, {}, 1, 17},
         {"compression.type",
          kString,
          "producer",
-         kNowhere,
-         kStoredAsTheyCame,
+         kEverywhere,
+         {},
          {"producer", "uncompressed", "zstd", "lz4", "snappy", "gzip"}},
-        {"compression.zstd.level", kInt, "3", kNowhere, kStoredAsTheyCame, {}, -131'072, 22},
+        {"compression.zstd.level", kInt, "3", kEverywhere, {}, {}, -131'072, 22},
         {"delete.retention.ms", kLong, "86400000"},
         {"errors.deadletterqueue.group.enable", kBoolean, "false"},
         {"file.delete.delay.ms", kLong, "60000", kNowhere, "files are deleted without a delay"},

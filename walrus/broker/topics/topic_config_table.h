@@ -72,8 +72,8 @@ ConfigEntry canonical_config(const ConfigRule& rule, ConfigEntry entry);
 Status check_config(const ConfigRule& rule, const ConfigEntry& entry);
 Error unknown_config(std::string_view name);
 
-// What a user should know who set these: "" or e.g. "compression.type=zstd is kept and has no
-// effect: the broker never recompresses batches".  Of batches the log takes so many bytes.
+// What a user should know who set these: "" or e.g. "preallocate=true is kept and has no
+// effect: WAL files are always preallocated".  Of batches the log takes so many bytes.
 std::string config_warning(const std::vector<ConfigEntry>& configs, std::uint64_t max_batch_bytes);
 
 // Kafka's rule: 1 to 249 of [a-zA-Z0-9._-], not "." or "..".

@@ -46,13 +46,18 @@ ClusterStorage::ClusterStorage(StorageParts parts, bool begins)
     : parts_(std::move(parts)),
       config_(parts_.config),
       begins_(begins),
-      workers_(parts_.platform.start_workers(WorkerKind::kDisk, config_.workers)) {}
+      workers_(parts_.platform.start_workers(WorkerKind::kDisk, config_.workers)),
+      compressors_(parts_.platform.start_workers(
+          WorkerKind::kCompression,
+          std::min(std::max(parts_.platform.cores() / 2, 2U), parts_.memory.compression_threads))) {
+}
 
 ClusterStorage::~ClusterStorage() {
     parts_.loop.cancel(linger_);
     if (object_store_ != nullptr) object_store_->cancel();
     if (admin_) admin_->close();
     workers_->stop();
+    compressors_->stop();
     member_.reset();
 }
 
@@ -76,6 +81,10 @@ Status ClusterStorage::open() {
     for_broker.coordinator_changed = parts_.coordinator_changed;
     for_broker.metadata_applied = parts_.metadata_applied;
     for_broker.tail_cache_bytes = parts_.memory.tail_cache_bytes;
+    for_broker.fine_time_index_bytes = parts_.memory.fine_time_index_bytes;
+    for_broker.run_compression = [this](std::function<void()> job) {
+        compressors_->run(std::move(job));
+    };
     for_broker.compaction_key_bytes = parts_.memory.compaction_key_bytes;
     for_broker.failed = [this](const Error& error) { fail(error, false); };
     if (object_store_ != nullptr) for_broker.remote = object_store_->context();

@@ -73,6 +73,7 @@ private:
     const Config& config_;
     const bool begins_;  // A cluster, with this start.
     const std::unique_ptr<Workers> workers_;
+    const std::unique_ptr<Workers> compressors_;  // Slow codecs must not delay disk reads.
     net::TimerId linger_ = 0;
     std::unique_ptr<ObjectStoreHost> object_store_;  // It is null if none is configured.
     // Each stands on those above it, but the member tells the broker.

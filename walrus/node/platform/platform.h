@@ -41,6 +41,7 @@ enum class WorkerKind : std::uint8_t {
     kDisk,
     kDownload,
     kUpload,
+    kCompression,
     kHeap,  // These jobs measure and trim the memory of the whole process.
 };
 

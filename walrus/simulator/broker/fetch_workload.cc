@@ -22,7 +22,11 @@ FetchWorkload::Partition::Partition(BrokerCluster& cluster, const broker::TopicP
 
 FetchWorkload::FetchWorkload(BrokerCluster& cluster)
     : cluster_(cluster), context_(cluster.context()) {
-    cluster.create_topic({kWideTopic, kWidePartitions, 0, {{"walrus.segment.records", "12"}}});
+    cluster.create_topic({kWideTopic,
+                          kWidePartitions,
+                          0,
+                          {{"walrus.segment.records", "12"},
+                           {"compression.type", context_.one_in(4) ? "lz4" : "producer"}}});
     for (std::int32_t index = 0; index < kWidePartitions; ++index) {
         Partition& partition =
             partitions_.emplace_back(cluster, broker::TopicPartition{kWideTopic, index});
