@@ -18,10 +18,11 @@ namespace {
 void add_topic_defaults(const Config& config, std::vector<broker::ConfigEntry>& to) {
     for (const std::string name :
          {"cleanup.policy", "message.timestamp.type", "retention.bytes", "retention.ms",
-          "segment.bytes", "max.message.bytes", "compression.type"}) {
-        to.push_back({name == "max.message.bytes"  ? "message.max.bytes"
-                      : name == "compression.type" ? name
-                                                   : "log." + name,
+          "segment.bytes", "max.message.bytes", "compression.type", "compression.gzip.level",
+          "compression.lz4.level", "compression.zstd.level"}) {
+        to.push_back({name == "max.message.bytes"        ? "message.max.bytes"
+                      : name.starts_with("compression.") ? name
+                                                         : "log." + name,
                       std::string(broker::find_config_rule(name)->standard), true});
         for (const broker::ConfigEntry& set : config.topic_defaults)
             if (set.name == name) to.back() = {to.back().name, set.value};
@@ -29,6 +30,22 @@ void add_topic_defaults(const Config& config, std::vector<broker::ConfigEntry>& 
     for (const broker::ConfigEntry& set : config.topic_defaults)
         if (set.name == broker::kReplicationConfig || set.name == broker::kDefaultReplicationConfig)
             to.push_back({std::string(broker::kDefaultReplicationConfig), set.value});
+    for (const broker::ConfigEntry& set : config.topic_defaults)
+        if (set.name == "min.insync.replicas") to.push_back(set);
+}
+
+// Returns the value of Kafka's `listeners`.  The listener at kafka_port is named after its
+// protocol.
+std::string bound_listeners(const Config& config, const std::string& protocol) {
+    std::vector<std::string> all;
+    const auto add = [&](const std::string& name, const std::string& host, std::uint16_t port) {
+        const bool is_ipv6 = host.find(':') != std::string::npos;
+        all.push_back(fmt::format("{}://{}:{}", name, is_ipv6 ? "[" + host + "]" : host, port));
+    };
+    if (config.kafka_port) add(protocol, config.kafka_host, *config.kafka_port);
+    for (const kafka::Listener& each : valid_listeners(config))
+        add(each.name, each.host, each.port);
+    return fmt::format("{}", fmt::join(all, ","));
 }
 
 }  // namespace
@@ -64,6 +81,7 @@ kafka::KafkaOptions kafka_options(const Config& config, const std::string& addre
          .value = std::to_string(config.group_max_session_timeout_ms)},
         {.name = "group.min.session.timeout.ms",
          .value = std::to_string(config.group_min_session_timeout_ms)},
+        {.name = "listeners", .value = bound_listeners(config, protocol)},
         {.name = "log.dirs", .value = fmt::format("{}", fmt::join(config.node_dirs(), ","))},
         {.name = "num.partitions", .value = std::to_string(config.default_partitions)},
         {.name = "producer.id.expiration.ms",

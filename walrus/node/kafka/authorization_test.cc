@@ -30,6 +30,17 @@ TEST_F(AuthorizationTest, ADeniedDeletionRevealsNeitherIdNorName) {
     allow("allow * describe topic:t");
     EXPECT_EQ(remove({.name = "t"}).id, Uuid{});
     EXPECT_EQ(remove({.id = id}).name, "t");
+    EXPECT_EQ(remove({.name = "missing"}).error, kDenied);
+    allow("allow * describe topic:missing");
+    EXPECT_EQ(remove({.name = "missing"}).error, ErrorCode::kUnknownTopicOrPartition);
+}
+
+TEST_F(AuthorizationTest, AnEmptyTopicNameIsDeniedLikeAnyOther) {
+    allow("");
+    const auto fetched = call<FetchResponse>(12, fetch_request("", 0));
+    EXPECT_EQ(fetched.topics.at(0).partitions.at(0).error, kDenied);
+    const ProduceRequest request{.acks = 1, .topics = {{.partitions = {{.index = 0}}}}};
+    EXPECT_EQ(call<ProduceResponse>(12, request).topics.at(0).partitions.at(0).error, kDenied);
 }
 
 TEST_F(AuthorizationTest, AClusterAclAllowsCreatingAndDeletingTopicsUnlessATopicAclDeniesIt) {

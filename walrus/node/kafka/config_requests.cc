@@ -66,10 +66,20 @@ ErrorCode denial(const Asker& asker, Operation operation, std::int8_t type,
 std::vector<broker::ConfigEntry> configs_of_broker(const Context& context) {
     std::vector<broker::ConfigEntry> all = context.options.broker_configs;
     const std::string name(broker::kDefaultReplicationConfig);
-    const auto log = context.broker.cluster().metadata;
+    const broker::ClusterDescription cluster = context.broker.cluster();
+    const auto& log = cluster.metadata;
     if (log && std::ranges::count(all, name, &broker::ConfigEntry::name) == 0)
         all.push_back(
             {name, std::to_string(std::min<std::size_t>(3, log->addresses.size())), true});
+    // Without a setting, a majority of the default replicas must be in sync.
+    const auto factor = std::ranges::find(all, name, &broker::ConfigEntry::name);
+    if (factor != all.end() &&
+        std::ranges::count(all, "min.insync.replicas", &broker::ConfigEntry::name) == 0)
+        all.push_back({"min.insync.replicas",
+                       std::to_string(broker::config_number(factor->value).value_or(1) / 2 + 1),
+                       true});
+    for (const char* const id : {"broker.id", "node.id"})
+        all.push_back({id, std::to_string(cluster.self)});
     const broker::GroupOptions& groups = context.options.groups;
     if (groups.offsets_retention_check_interval_ms == 0) return all;
     // Kafka has no value for "never", so its users set the largest one.
@@ -98,6 +108,11 @@ DescribedResource describe_resource(const Context& context, const Asker& asker,
             if (wanted(entry)) resource.configs.push_back(described(entry, set_by, false));
     };
     if (asked.type == kTopicResource) {
+        if (const Status valid = broker::check_topic_name(asked.name); !valid) {
+            resource.error = ErrorCode::kInvalidTopicException;
+            resource.error_message = valid.error().message;
+            return resource;
+        }
         const Result<broker::TopicDescription> topic = context.broker.describe(asked.name);
         if (!topic) {
             resource.error = ErrorCode::kUnknownTopicOrPartition;

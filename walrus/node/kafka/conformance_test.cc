@@ -125,6 +125,15 @@ TEST_F(ConformanceTest, ADeadGroupHasAuthorizedOperations) {
     EXPECT_GT(call<wire::DescribeGroupsResponse>(5, request).groups.at(0).authorized_operations, 0);
 }
 
+TEST_F(ConformanceTest, ReservedAndInvalidTopicNamesGetKafkasErrors) {
+    const wire::CreateTopicsRequest creation{.topics = {{.name = "__cluster_metadata"}}};
+    EXPECT_EQ(call<wire::CreateTopicsResponse>(7, creation).topics.at(0).error,
+              ErrorCode::kInvalidRequest);
+    const wire::DescribeConfigsRequest description{.resources = {{.type = 2, .name = "(a b)"}}};
+    EXPECT_EQ(call<wire::DescribeConfigsResponse>(4, description).resources.at(0).error,
+              ErrorCode::kInvalidTopicException);
+}
+
 TEST(ConfigConformanceTest, ValuesAreCheckedAndReportedAsInKafka) {
     const auto is_valid = [](const std::string& name, const std::string& value) {
         return broker::check_config(*broker::find_config_rule(name), {name, value}).has_value();

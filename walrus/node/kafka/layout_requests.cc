@@ -59,7 +59,7 @@ DescribeQuorumResponse quorum_response(const DescribeQuorumRequest& request,
         response.topics.push_back({topic.name});
         for (const auto [index] : topic.partitions)
             response.topics.back().partitions.push_back(
-                topic.name == "__cluster_metadata" && index == 0
+                topic.name == kMetadataTopic && index == 0
                     ? ours
                     : QuorumPartition{index, ErrorCode::kUnknownTopicOrPartition});
     }

@@ -299,8 +299,9 @@ void read_timestamps(const std::shared_ptr<TimestampLookup>& lookup, std::size_t
 
 ActiveProducer active_producer(const broker::ProducerInfo& info) {
     ActiveProducer producer{info.id, info.epoch, info.last_sequence};
-    if (info.transaction_from)
-        producer.transaction_from = broker::client_offset(*info.transaction_from);
+    if (!info.transaction_from) return producer;
+    producer.transaction_from = broker::client_offset(*info.transaction_from);
+    producer.coordinator_epoch = 0;  // All markers have it, and a request to abort needs one.
     return producer;
 }
 

@@ -113,8 +113,11 @@ class Configs:
         told, got = self.configs("1", kind=BROKER), self.configs(self.topic())
         for of_broker, of_topic in (("log.retention.ms", "retention.ms"),
                                     ("message.max.bytes", "max.message.bytes"),
+                                    ("min.insync.replicas", "min.insync.replicas"),
                                     ("default.replication.factor", "walrus.replication.factor")):
             self.assertEqual(told[of_broker][0], got[of_topic][0], of_broker)
+        self.assertEqual(told["node.id"][0], "1")
+        self.assertRegex(told["listeners"][0], r"^PLAINTEXT://127\.0\.0\.1:\d+$")
 
     def test_a_batch_may_take_a_quarter_of_the_ring(self) -> None:
         topic = self.topic()
@@ -136,9 +139,9 @@ class Configs:
         self.until("the change", lambda: self.configs(topic)["retention.ms"][1] == OF_THE_TOPIC)
 
     def test_what_has_no_effect_is_said(self) -> None:
-        _, error, message = self.create({"compression.type": "lz4", "retention.ms": "5"})
+        _, error, message = self.create({"preallocate": "true", "retention.ms": "5"})
         self.assertEqual(error, 0)
-        self.assertIn("compression.type=lz4 is kept and has no effect", message)
+        self.assertIn("preallocate=true is kept and has no effect", message)
         self.assertNotIn("retention.ms", message)
         self.assertIn(message, "".join(server.log() for server in self.servers))
 
