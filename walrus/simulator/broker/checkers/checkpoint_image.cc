@@ -25,18 +25,28 @@ Status read_extent(objectstore::ObjectStore& store, cluster::TopicId topic,
                                  objectstore::ByteRange{extent.position, extent.size_bytes()});
     if (!bytes) return bytes.error();
     WALRUS_RETURN_IF_ERROR(broker::verify_extent(*bytes, topic, extent));
-    const std::uint64_t from = std::exchange(range.end, extent.end.value);
+    std::uint64_t from = std::exchange(range.end, extent.end.value);
     if (!decodes) return {};
     const std::string_view all = *bytes;
     broker::FetchedBatches fetched;
-    fetched.pieces = {as_bytes(all.substr(0, extent.batch_bytes))};
     fetched.aborted =
         broker::decode_extent_index(all.substr(extent.batch_bytes), topic, extent)->aborted;
     fetched.aborted.insert(fetched.aborted.end(), log.aborted.begin(), log.aborted.end());
-    const Result<FetchedRange> read = committed_records(std::move(fetched), from);
-    if (!read) return read.error();
-    for (const FetchedRecord& record : read->records)
-        if (record.offset < extent.end.value) range.records.push_back(record);
+    for (Bytes rest = as_bytes(all.substr(0, extent.batch_bytes)); !rest.empty();) {
+        const auto batch = records::RecordBatchView::parse(rest);
+        if (!batch) return batch.error();
+        rest = rest.subspan(batch->size_bytes());
+        // A recovery skips the unused offsets of lost segments.  The model notices a missing
+        // record.
+        if (cluster::generation_of(extent.object) > 1)
+            from = std::max(from, static_cast<std::uint64_t>(batch->base_offset()));
+        fetched.pieces = {batch->bytes()};
+        const Result<FetchedRange> read = committed_records(fetched, from);
+        if (!read) return read.error();
+        from = std::max(from, read->end);
+        for (const FetchedRecord& record : read->records)
+            if (record.offset < extent.end.value) range.records.push_back(record);
+    }
     return {};
 }
 
