@@ -161,6 +161,10 @@ TEST_F(UploadedOutputTest, ADecommissionKeepsTheLastReplicaIfItsObjectIsCorrupt)
     EXPECT_THAT(cluster_.committed("t"), ElementsAre("b=1", "a=2"));
 }
 
+TEST_F(UploadedOutputTest, AnUncleanSealAlsoReportsWhatAnInterruptedOneHasGivenUp) {
+    EXPECT_THAT(seal(), HasSubstr("was sealed with 0 records; offsets 3 to"));
+}
+
 TEST_F(UploadedOutputTest, ADecommissionWaitsUntilTheBucketIsReadable) {
     bucket_.set_down(true);
     EXPECT_THAT(decommission(), ::testing::Not(HasSubstr("was removed")));

@@ -215,6 +215,14 @@ Result<std::string> UncleanSealer::report(const cluster::Topic& partition) const
             if (!was_needed_ || segment.version > started_at_)
                 add_discarded(partition, *stored, segment, ranges);
     }
+    // The last segment is sealed first, so an interrupted request may have given up later offsets.
+    const std::size_t own_count = ranges.size();
+    const bool has_own_segment = own_count > 0 && ranges.begin()->first.topic == partition.id;
+    for (auto at =
+             partition.segments.upper_bound(has_own_segment ? ranges.begin()->first.segment : 0);
+         at != partition.segments.end(); ++at)
+        add_discarded(partition, partition, at->second, ranges);
+    if (ranges.size() > own_count && uploaded_end_ != Offset()) uploaded_end.reset();
     std::vector<std::string> parts = describe_losses(partition, ranges, uploaded_end);
     // Only a restore can read unstable extents.
     if (std::ranges::any_of(ranges, [&](const auto& each) {
