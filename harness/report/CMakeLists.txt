@@ -14,7 +14,7 @@ walrus_room(harness_report COLD
           comparison/compare_text.cc consistency.cc escape.cc expectations.cc
           exports/export_formats.cc exports/exports.cc
           figures.cc html.cc page_overview.cc page_parts.cc page_style.cc result_json.cc
-          fair_ratios.cc run_summary.cc steady_state.cc step_table.cc
+          fairness/fair_ratios.cc run_summary.cc fairness/steady_state.cc step_table.cc
           stream_table.cc summary.cc svg.cc table_model.cc table_remarks.cc tables.cc
           ${CMAKE_CURRENT_BINARY_DIR}/schema.cc search_table.cc
   DEPS         walrus::base walrus::harness_check walrus::harness_driver walrus::harness_metrics
@@ -23,7 +23,7 @@ walrus_room(harness_report COLD
   PRIVATE_DEPS fmt::fmt OpenSSL::Crypto
   TESTS        bundle_test.cc comparison/compare_test.cc escape_test.cc exports/exports_test.cc
                page_test.cc
-               report_test.cc sample_result.cc stream_report_test.cc fair_ratios_test.cc
+               report_test.cc sample_result.cc stream_report_test.cc fairness/fair_ratios_test.cc
                run_summary_test.cc
   TEST_DEPS    walrus::testing
 )

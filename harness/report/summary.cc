@@ -8,8 +8,8 @@
 #include <map>
 
 #include "harness/driver/in_short.h"
-#include "harness/report/fair_ratios.h"
-#include "harness/report/steady_state.h"
+#include "harness/report/fairness/fair_ratios.h"
+#include "harness/report/fairness/steady_state.h"
 #include "harness/report/step_table.h"
 #include "walrus/base/text.h"
 

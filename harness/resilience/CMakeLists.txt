@@ -12,8 +12,10 @@ walrus_room(harness_resilience COLD
           conditions/emulated_testbed.cc
           run_headline.cc node_health.cc timeouts.cc clients/recovery_wait.cc
           clients/write_progress.cc
-          run_page.cc suite_page.cc time_charts.cc time_plot.cc ageing_findings.cc ageing_report.cc
-          curve_charts.cc resource_sampler.cc clients/producer_churn.cc clients/run_builder.cc
+          run_page.cc suite_page.cc time_charts.cc time_plot.cc ageing/ageing_findings.cc
+          ageing/ageing_report.cc
+          ageing/curve_charts.cc ageing/resource_sampler.cc clients/producer_churn.cc
+          clients/run_builder.cc
           clients/side_load.cc clients/topic_churn.cc clients/writer_records.cc fault_runner.cc
           explore/explorer.cc explore/fault_schedule.cc losses/loss_table.cc
           power_cut_section.cc
@@ -32,9 +34,9 @@ walrus_room(harness_resilience COLD
   PRIVATE_DEPS fmt::fmt walrus::harness_clock walrus::harness_crash_points
                walrus::harness_fault walrus::harness_faultfs walrus::harness_streams
   TESTS        group_member_test.cc judgement_test.cc matrix_test.cc prove_test.cc
-               clients/writer_records_test.cc run_page_test.cc ageing_findings_test.cc
+               clients/writer_records_test.cc run_page_test.cc ageing/ageing_findings_test.cc
                timeouts_test.cc clients/recovery_wait_test.cc
-               clients/churn_test.cc resource_sampler_test.cc explore/fault_schedule_test.cc
+               clients/churn_test.cc ageing/resource_sampler_test.cc explore/fault_schedule_test.cc
                losses/loss_table_test.cc availability/availability_test.cc
                clients/load_burst_test.cc power_cut_section_test.cc promises_test.cc
                explore/operation_choice_test.cc

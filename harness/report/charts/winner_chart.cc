@@ -8,7 +8,7 @@
 
 #include "harness/driver/settings.h"
 #include "harness/report/chart_common.h"
-#include "harness/report/fair_ratios.h"
+#include "harness/report/fairness/fair_ratios.h"
 #include "harness/report/page_style.h"
 #include "harness/report/tables.h"
 

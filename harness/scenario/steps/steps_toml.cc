@@ -1,4 +1,4 @@
-#include "harness/scenario/steps_toml.h"
+#include "harness/scenario/steps/steps_toml.h"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "harness/report/fair_ratios.h"
+#include "harness/report/fairness/fair_ratios.h"
 
 #include <fmt/format.h>
 
