@@ -159,6 +159,19 @@ void churn_topics(Wal* wal) {
     }
 }
 
+// Each round would wait forever if only a full ring woke the commit thread.
+TEST_P(ConcurrencyTest, BlockingAppendsAreWrittenBeforeTheRingIsFull) {
+    options_.file_size = options_.ring_size = 8 << 20;
+    if (!open()) GTEST_SKIP();
+    const std::string record(16'000, 'r');
+    for (int round = 0; round < 3; ++round) {
+        const std::uint64_t before = wal_->stats().written_bytes;
+        for (int i = 0; i < 80; ++i) ASSERT_TRUE(wal_->append("topic", as_bytes(record)));
+        while (wal_->stats().written_bytes == before) std::this_thread::yield();
+    }
+    EXPECT_EQ(wal_->stats().ring_waits, 0U);
+}
+
 TEST_P(ConcurrencyTest, EveryAcknowledgedRecordIsReadOnceInItsWritersOrder) {
     constexpr std::uint32_t kWriters = 4;
     constexpr std::uint32_t kAsyncWriters = 2;

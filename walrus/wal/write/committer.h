@@ -43,8 +43,8 @@ public:
     void lead(MutexLock& lock, Lsn until);
 
     // Returns true if a new append would not be written without notice_work().
-    bool needs_notice(bool appender_waits) const {
-        return queue_waiting_ || (!leading_ && !appender_waits);
+    bool needs_notice(bool appender_writes) const {
+        return queue_waiting_ || (!leading_ && !appender_writes);
     }
     void notice_work() { queue_waiting_ ? interrupt_wait() : kick(); }
     // Wakes the driver, or else the commit thread if it is idle.

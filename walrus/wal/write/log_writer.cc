@@ -254,7 +254,9 @@ std::uint64_t LogWriter::staged(bool waits) {
     groups_.join(waits);
     if (ring_.failed()) poison({Errc::kIo, "staging ring: a write to the mapped ring file failed"});
     if (wants_fill()) supply_.wake_keeper();
-    if (!inline_mode() && committer_.needs_notice(waits) && piece_worthwhile())
+    // Only in durability class disk does a waiting appender write its own group.
+    const bool will_write = waits && syncs_every_group();
+    if (!inline_mode() && committer_.needs_notice(will_write) && piece_worthwhile())
         committer_.notice_work();
     return groups_.open();
 }
