@@ -66,6 +66,20 @@ FetchedBytes CacheLoader::find(const TopicRead& read) {
     return {bytes, std::move(chunk), true};
 }
 
+std::size_t CacheLoader::copy_cached(Lsn lsn, MutableBytes to) {
+    std::size_t copied = 0;
+    while (copied < to.size()) {
+        const Lsn begin = chunk_begin(lsn + copied);
+        const std::uint64_t skip = lsn + copied - begin;
+        const ReadCache::Chunk chunk = cache_.find({log_, begin}, 0);
+        if (chunk == nullptr || skip >= chunk->size()) break;
+        const std::size_t length = std::min(chunk->size() - skip, to.size() - copied);
+        std::memcpy(to.data() + copied, chunk->data() + skip, length);
+        copied += length;
+    }
+    return align_down(copied, env::kBlockSize);
+}
+
 FetchedBytes CacheLoader::load_if_hot(const TopicRead& read) {
     if (!note_miss(read)) return {};
     load(chunk_begin(read.lsn));

@@ -56,6 +56,10 @@ public:
     // Announces a read.  Returns true if the cache will serve it, so that the caller need not read
     // ahead by itself.
     bool will_serve(const TopicRead& read);
+    // Copies cached blocks from `lsn` on to `to`, up to the first that is missing, and returns
+    // their size.  The range must be whole blocks of one file.  It does not count as demand by
+    // readers.
+    std::size_t copy_cached(Lsn lsn, MutableBytes to);
     void count_disk_read(std::uint64_t bytes) { cache_.disk_read_bytes_ += bytes; }
 
     // Notes that the files hold everything before `end`.  The caller holds the writer's lock.

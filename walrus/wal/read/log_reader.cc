@@ -24,16 +24,28 @@ Result<Bytes> LogWindow::fetch(Lsn lsn, std::uint64_t least) {
             std::max(read_, align_up(lsn - from + least, env::kBlockSize)), file_end - from);
         if (buffer_.size() < want) buffer_ = AlignedBuffer(want);
         length_ = 0;
-        const Result<std::size_t> got =
-            (*file)->file->read_at(buffer_.span().first(want), from.value % file_size);
-        if (!got) return got.error();
+        const MutableBytes to = buffer_.span().first(want);
+        std::size_t filled = copy_cached_ ? copy_cached_(from, to) : 0;
+        if (filled < want) {
+            const Result<std::size_t> got =
+                (*file)->file->read_at(to.subspan(filled), from.value % file_size + filled);
+            if (!got) return got.error();
+            filled += *got;
+        }
         begin_ = from;
-        length_ = *got;
-        bytes_read_ += *got;
+        length_ = filled;
+        bytes_read_ += filled;
         if (begin_ + length_ <= lsn) return Bytes{};
     }
     const std::uint64_t skip = lsn - begin_;
     return Bytes{buffer_.data() + skip, length_ - skip};
+}
+
+bool LogWindow::bypass_cache() {
+    if (!copy_cached_) return false;
+    copy_cached_ = nullptr;
+    length_ = 0;
+    return true;
 }
 
 void LogReader::seek_file(std::uint64_t number) {
@@ -84,6 +96,8 @@ Result<LogReader::Next> LogReader::next(Frame& frame) {
     Status trouble;
     from_ring_ = false;
     FrameStatus status = parse_file(frame, trouble);
+    const bool is_invalid = status != FrameStatus::kOk && trouble.has_value();
+    if (is_invalid && window_.bypass_cache()) status = parse_file(frame, trouble);
     if (status != FrameStatus::kOk) {
         status = parse_ring(frame);
         from_ring_ = status == FrameStatus::kOk;

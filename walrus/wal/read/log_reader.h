@@ -7,6 +7,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <utility>
 
 #include "walrus/base/aligned_buffer.h"
 #include "walrus/base/result.h"
@@ -16,20 +17,28 @@
 
 namespace walrus::wal {
 
+// Copies the whole blocks from `lsn` on that are in memory to the beginning of `to`, and returns
+// their size.
+using CopyCached = std::function<std::size_t(Lsn lsn, MutableBytes to)>;
+
 // Bytes of one log file at a time, fetched in large aligned reads.
 class LogWindow {
 public:
     static constexpr std::uint64_t kRead = 4 << 20;
     // `read` bytes at a time.
-    explicit LogWindow(LogFiles& files, std::uint64_t read = kRead) : files_(files), read_(read) {}
+    explicit LogWindow(LogFiles& files, std::uint64_t read = kRead, CopyCached copy_cached = {})
+        : files_(files), read_(read), copy_cached_(std::move(copy_cached)) {}
 
     // Bytes from `lsn` on: at least `least` of them, unless the file ends before.
     Result<Bytes> fetch(Lsn lsn, std::uint64_t least);
     std::uint64_t bytes_read() const { return bytes_read_; }
+    // Makes all further bytes come from the disk.  Returns false if they already did.
+    bool bypass_cache();
 
 private:
     LogFiles& files_;
     const std::uint64_t read_;
+    CopyCached copy_cached_;
     AlignedBuffer buffer_;
     Lsn begin_;
     std::uint64_t length_ = 0;
@@ -43,9 +52,10 @@ public:
         kEnd,  // No valid frame at lsn(): the log ends here, or it is damaged (find_proof).
     };
 
-    // `ring` may be null.
-    LogReader(LogFiles& files, env::MappedRing* ring, std::uint64_t read = LogWindow::kRead)
-        : files_(files), ring_(ring), window_(files, read) {}
+    // `ring` may be null.  If `copy_cached` supplies an invalid frame, the disk is read instead.
+    LogReader(LogFiles& files, env::MappedRing* ring, std::uint64_t read = LogWindow::kRead,
+              CopyCached copy_cached = {})
+        : files_(files), ring_(ring), window_(files, read, std::move(copy_cached)) {}
 
     // Goes to the beginning of file `number`.
     void seek_file(std::uint64_t number);

@@ -172,6 +172,8 @@ Result<SortJob> Rewriter::make_job(const Volumes& sources, std::vector<std::uint
     job.to_read = std::move(to_read);
     job.left_wall_ms = (*last)->left_wall_ms();
     job.memory_bytes = kSortMemory;
+    if (config_.cache != nullptr)
+        job.copy_cached = std::bind_front(&CacheLoader::copy_cached, config_.cache);
     if (config_.cache != nullptr && config_.cache->has_file(sources.back().number))
         job.on_write = std::bind_front(&CacheLoader::add_rewritten, config_.cache);
     if ((*last)->is_sparse()) {

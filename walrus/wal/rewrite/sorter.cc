@@ -24,7 +24,7 @@ Sorter::Sorter(LogFiles& files, LogFiles::NewSorted file, SortJob job,
     : files_(files),
       job_(std::move(job)),
       writer_(std::move(file), files.config(), job_.on_write),
-      reader_(files, nullptr, kStep),
+      reader_(files, nullptr, kStep, job_.copy_cached),
       memory_(memory) {
     memory_.clear();
 }

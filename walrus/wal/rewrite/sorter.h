@@ -34,6 +34,7 @@ struct SortJob {
     std::uint64_t memory_bytes = 0;
     std::uint64_t source_bytes = 0;  // What the sources take on the disk.
     SortedWriter::OnWrite on_write;
+    CopyCached copy_cached;  // It is empty if the log has no read cache.
 };
 
 // Used by one thread at a time; `files` and the scratch buffer `memory` must outlive it.
