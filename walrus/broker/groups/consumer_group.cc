@@ -268,7 +268,7 @@ bool ConsumerGroup::reconcile(const ConsumerHeartbeat& beat, std::uint64_t now_m
 void ConsumerGroup::rebalance() {
     restart_assignment();
     assignment_.advance();
-    ++epoch_;
+    epoch_ = std::max(epoch_, 1U) + 1;  // As in Kafka, the first member gets epoch 2.
     changes_.group = true;
 }
 

@@ -34,6 +34,24 @@ bool is_well_formed(DeliveryWindow::Acknowledgements batches, bool is_renewal) {
     return true;
 }
 
+// Splits the ranges of first deliveries at the first batch after each `batch_size` offsets.
+std::vector<protocol::kafka::AcquiredRecords> split_by_batch_size(
+    const std::vector<protocol::kafka::AcquiredRecords>& ranges, const BatchRun& run,
+    std::int32_t batch_size) {
+    std::vector<protocol::kafka::AcquiredRecords> parts;
+    for (protocol::kafka::AcquiredRecords rest : ranges) {
+        while (rest.delivery_count == 1 && batch_size > 0) {
+            const BatchRun::Batch* const last =
+                run.find(Offset{static_cast<std::uint64_t>(rest.first_offset + batch_size - 1)});
+            if (last == nullptr || client_offset(last->end) > rest.last_offset) break;
+            parts.push_back({rest.first_offset, client_offset(last->end) - 1, 1});
+            rest.first_offset = client_offset(last->end);
+        }
+        parts.push_back(rest);
+    }
+    return parts;
+}
+
 }  // namespace
 
 ShareExchange::ShareExchange(ShareContext& context, ShareSessions& sessions,
@@ -212,7 +230,9 @@ void ShareExchange::acquire() {
         session_->last_served = candidate.id;
         SharePartitionResult& result = result_.partitions[candidate.id];
         result.records = std::move(batches.records);
-        result.acquired = std::move(batches.ranges);
+        result.acquired = demand_.is_exact ? std::move(batches.ranges)
+                                           : split_by_batch_size(batches.ranges, *candidate.run,
+                                                                 request_.fetch.batch_size);
     }
     if (demand_.has_records || context_.core.loop.now_ms() >= deadline_ms_) return stop_fetching();
     // Other members were faster, or the records were skipped.

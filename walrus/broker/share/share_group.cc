@@ -32,7 +32,8 @@ std::string ShareGroup::stored() const {
 }
 
 void ShareGroup::raise_epoch() {
-    epoch_ = epoch_ == INT32_MAX ? 1 : epoch_ + 1;
+    // As in Kafka, the first member gets epoch 2.
+    epoch_ = epoch_ == INT32_MAX ? 1 : std::max(epoch_, 1) + 1;
     is_balanced_ = false;
 }
 

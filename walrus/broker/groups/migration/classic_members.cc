@@ -75,7 +75,9 @@ bool ClassicMembers::adopt(const GroupImage& classic, const TopicView& view) {
         group_.assignment_.adopt(member, member.assigned);
     }
     group_.next_expiry_ms_ = now_ms_;
-    group_.rebalance();
+    // The member that causes the upgrade raises the epoch when it joins.
+    group_.restart_assignment();
+    group_.changes_.group = true;
     return true;
 }
 

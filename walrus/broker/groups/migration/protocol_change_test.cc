@@ -110,6 +110,14 @@ TEST_F(ProtocolChangeTest, NoPartitionHasTwoOwnersInAMixedGroupWhoseCoordinatorR
     for (const Client& client : clients) EXPECT_EQ(client.owned.size(), 2U);
 }
 
+TEST_F(ProtocolChangeTest, AnUpgradeRaisesTheEpochOnce) {
+    Client classic;
+    Client modern{Kind::kConsumer};
+    for (int i = 0; i < 2; ++i) ASSERT_EQ(poll(classic), ErrorCode::kNone);
+    ASSERT_EQ(poll(modern), ErrorCode::kNone);
+    EXPECT_EQ(modern.who.generation, classic.who.generation + 1);
+}
+
 TEST_F(ProtocolChangeTest, TheGroupIsClassicAgainWhenTheLastNewMemberHasLeft) {
     Client modern{Kind::kConsumer};
     Client classic{Kind::kCooperative};
