@@ -104,7 +104,7 @@ ALLOWED = [
     Allowed("Config ranges", CONFIG_ERROR,
             lambda d: re.search(WIDER_RANGES, d.structs[0]["ErrorMessage"] or "")),
     Allowed("Config synonyms and documentation", CONFIGS + r"\.(Synonyms|Documentation)",
-            lambda d: d.walrus in (ABSENT, None)),
+            lambda d: d.walrus in (ABSENT, None) or d.path.endswith("Documentation") and d.kafka),
     Allowed("Config spelling", r"CreateTopics\.Topics\.Configs\.Value",
             lambda d: f"'Value': {d.kafka!r}" in str(d.exchange.request)),
     Allowed("Config spelling", r"DescribeConfigs\.Results\.Configs\.Value",
@@ -113,8 +113,6 @@ ALLOWED = [
     Allowed("Config spelling", r"IncrementalAlterConfigs\.Responses\.ErrorCode",
             lambda d: "'Value': '', 'ConfigOperation': 2" in str(d.exchange.request)
             and d.kafka == "INVALID_CONFIG"),
-    Allowed("Deleting an unknown config", r"IncrementalAlterConfigs\.Responses\.ErrorCode",
-            lambda d: d.kafka == "NONE" and "unknown topic config" in d.structs[1]["ErrorMessage"]),
     Allowed("Adding partitions", r"CreatePartitions\.Results\.ErrorCode",
             lambda d: is_pair(d, "INVALID_REPLICA_ASSIGNMENT", "NONE")
             and after(d, "now: mixed replication factors")),

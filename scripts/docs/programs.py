@@ -23,6 +23,7 @@ class TopicConfig(NamedTuple):
     name: str
     default: str
     type_code: int  # As in Kafka's DescribeConfigs response.
+    documentation: str
 
 
 def kafka_string(text: str) -> bytes:
@@ -78,7 +79,7 @@ class Broker(NamedTuple):
 
     def topic_configs(self, topic: str) -> list[TopicConfig]:
         body = struct.pack(">ib", 1, TOPIC_RESOURCE) + kafka_string(topic)
-        response = self.request(DESCRIBE_CONFIGS, 3, body + struct.pack(">i??", -1, False, False))
+        response = self.request(DESCRIBE_CONFIGS, 3, body + struct.pack(">i??", -1, False, True))
         error, message = response.integer(2), response.string()
         if error:
             raise DocsError(f"DescribeConfigs of {topic} failed with error {error}: {message}")
@@ -88,8 +89,7 @@ class Broker(NamedTuple):
         for _ in range(response.integer(4)):
             name, value = response.string(), response.string()
             response.skip(7)  # Read-only, source, sensitive and an empty list of synonyms.
-            configs.append(TopicConfig(name, value, response.integer(1)))
-            response.string()
+            configs.append(TopicConfig(name, value, response.integer(1), response.string()))
         return configs
 
 

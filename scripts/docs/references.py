@@ -9,6 +9,7 @@ from pathlib import Path
 from programs import TIMEOUT_S, Broker, DocsError, Programs, TopicConfig
 
 DESCRIPTIONS = Path(__file__).with_name("topic_configs.toml")
+NO_EFFECT = "This config has no effect. "
 CONFIG_TYPES = {1: "boolean", 2: "string", 3: "int", 5: "long", 6: "double", 7: "list"}
 # Each config that accepts a value other than its default accepts one of these.
 PROBE_VALUES = ("1", "5", "true", "gzip", "*", "compact", "LogAppendTime", "process")
@@ -97,6 +98,14 @@ def command_helps(programs: Programs, *words: str) -> Iterator[tuple[tuple[str, 
                 yield from command_helps(programs, *words, name)
 
 
+def without_repeats(text: str, is_global: bool) -> str:
+    """Removes the lists of subcommands, which have their own sections, and repeats of --help."""
+    text = re.sub(r"(?m)^(Subcommands|Text protocol):\n(  .*\n)+", "", text + "\n")
+    if is_global:
+        return text
+    return re.sub(r"(?m)^Options:\n(?!  )", "", re.sub(r"(?m)^  -h,--help .*\n", "", text))
+
+
 def cli_page(programs: Programs) -> str:
     helps = list(command_helps(programs))
     index = table(("Subcommand", "Purpose"), (
@@ -105,7 +114,7 @@ def cli_page(programs: Programs) -> str:
     parts = []
     for words, text in helps:
         heading = " ".join(["walrus-cli", *words]) if words else "Global options"
-        text = re.sub(r"\n{3,}", "\n\n", text)
+        text = re.sub(r"\n{3,}", "\n\n", without_repeats(text, is_global=not words)).rstrip()
         parts.append(f"{'###' if len(words) > 1 else '##'} {heading}\n```text\n{text}\n```")
     return page("walrus-cli", "walrus-cli --help", index, *parts)
 
@@ -169,16 +178,14 @@ def topic_configs_page(broker: Broker) -> str:
     described = tomllib.loads(DESCRIPTIONS.read_text())
     effective = {config.name for config in configs if has_effect(broker, config)}
     actual = {"effective": effective, "ignored": {config.name for config in configs} - effective}
-    for kind, names in actual.items():
-        if wrong := names ^ set(described[kind]):
-            raise DocsError(f"[{kind}] in {DESCRIPTIONS.name} disagrees with the broker about: "
-                            f"{', '.join(sorted(wrong))}")
+    if missing := [config.name for config in configs if not config.documentation]:
+        raise DocsError(f"the broker has no documentation for: {', '.join(missing)}")
 
     def configs_table(kind: str, is_own: bool) -> str:
         return table(("Config", "Type", "Default", "Description"), (
             (code(name), CONFIG_TYPES[type_code], described["defaults"].get(name, code(default)),
-             " ".join(described[kind][name].split()))
-            for name, default, type_code in configs
+             f"{text.removeprefix(NO_EFFECT)} {described['links'].get(name, '')}".strip())
+            for name, default, type_code, text in configs
             if name in actual[kind] and name.startswith("walrus.") == is_own))
 
     return page(

@@ -14,6 +14,7 @@ walrus_room(node_kafka
           producing/produce.cc producing/resends.cc producing/shard_appends.cc
           share/share_fetch_requests.cc share/share_group_requests.cc
           share/share_offset_requests.cc connections/admin_barrier.cc
+          configs/documentation.cc
   DEPS    walrus::base walrus::broker walrus::net walrus::node_access walrus::oauth
           walrus::protocol
   PRIVATE_DEPS fmt::fmt PkgConfig::re2

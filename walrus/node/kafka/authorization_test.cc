@@ -105,5 +105,31 @@ TEST_F(AuthorizationTest, DescribeGroupsHidesAConsumerGroupWhoseTopicsMayNotBeDe
     EXPECT_EQ(call<DescribeGroupsResponse>(6, request).groups.at(0).members.size(), 1U);
 }
 
+TEST_F(AuthorizationTest, ClusterActionAllowsOffsetForLeaderEpoch) {
+    const auto error = [&] {
+        const OffsetForLeaderEpochRequest request{.topics = {{"t", {{.leader_epoch = -1}}}}};
+        return call<OffsetForLeaderEpochResponse>(3, request).topics.at(0).partitions.at(0).error;
+    };
+    allow("allow * describe cluster");
+    EXPECT_EQ(error(), kDenied);
+    allow("allow * cluster-action cluster");
+    EXPECT_EQ(error(), ErrorCode::kNone);
+}
+
+TEST_F(AuthorizationTest, OffsetDeleteDeniesEachTopicSeparately) {
+    create("u");
+    OffsetCommitRequest commit{.group_id = "g"};
+    commit.topics = {{"t", {{0, 1}}}, {"u", {{0, 1}}}};
+    call<OffsetCommitResponse>(7, commit);
+    allow("allow * delete group:g\nallow * read topic:u\nallow * describe topic:t");
+    const OffsetDeleteRequest request{.group_id = "g", .topics = {{"t", {{0}}}, {"u", {{0}}}}};
+    const auto topics = call<OffsetDeleteResponse>(0, request).topics;
+    EXPECT_EQ(topics.at(0).partitions.at(0).error, kDenied);
+    EXPECT_EQ(topics.at(1).partitions.at(0).error, ErrorCode::kNone);
+    const auto kept = call<OffsetFetchResponse>(7, OffsetFetchRequest{.group_id = "g"}).topics;
+    ASSERT_EQ(kept.size(), 1U);
+    EXPECT_EQ(kept[0].name, "t");
+}
+
 }  // namespace
 }  // namespace walrus::node::kafka

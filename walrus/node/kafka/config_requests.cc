@@ -8,6 +8,7 @@
 
 #include "walrus/broker/notes.h"
 #include "walrus/broker/topics/topic_config_table.h"
+#include "walrus/node/kafka/configs/documentation.h"
 #include "walrus/node/kafka/kept_configs.h"
 #include "walrus/node/kafka/requests.h"
 #include "walrus/node/kafka/waiting_answer.h"
@@ -189,6 +190,9 @@ Alteration alter(const Context& context, const IncrementalAlterConfigsResource& 
     Alteration alteration;
     for (const ConfigOperation& config : asked.configs) {
         const broker::ConfigRule* rule = broker::find_config_rule(config.name);
+        // As in Kafka, this succeeds.  Tools delete configs that only other versions have.
+        if (rule == nullptr && asked.type == kTopicResource && config.operation == kBackToDefault)
+            continue;
         const bool is_list = rule != nullptr && rule->kind == broker::ConfigKind::kList;
         const bool changes_list =
             is_list && (config.operation == kAppend || config.operation == kSubtract);
@@ -296,8 +300,12 @@ void alter_all(const Context& context, const Request& request, Call call) {
 
 void handle(const Context& context, DescribeConfigsRequest request, Call call) {
     DescribeConfigsResponse response;
-    for (const ConfigResource& asked : request.resources)
+    for (const ConfigResource& asked : request.resources) {
         response.resources.push_back(describe_resource(context, call.asker, asked));
+        if (!request.include_documentation || asked.type != kTopicResource) continue;
+        for (DescribedConfig& config : response.resources.back().configs)
+            config.documentation = topic_config_documentation(config.name);
+    }
     call.answer(response);
 }
 

@@ -134,6 +134,104 @@ TEST_F(ConformanceTest, ReservedAndInvalidTopicNamesGetKafkasErrors) {
               ErrorCode::kInvalidTopicException);
 }
 
+TEST_F(ConformanceTest, EveryTopicConfigHasDocumentationOnRequest) {
+    for (const bool is_requested : {false, true}) {
+        const wire::DescribeConfigsRequest request{.resources = {{.type = 2, .name = "t"}},
+                                                   .include_documentation = is_requested};
+        const auto topic = call<wire::DescribeConfigsResponse>(4, request).resources.at(0);
+        EXPECT_FALSE(topic.configs.empty());
+        for (const wire::DescribedConfig& config : topic.configs)
+            EXPECT_EQ(config.documentation.has_value(), is_requested) << config.name;
+    }
+}
+
+TEST_F(ConformanceTest, DeletingAnUnknownTopicConfigSucceeds) {
+    wire::IncrementalAlterConfigsRequest request{.resources = {{.type = 2, .name = "t"}}};
+    const auto alter_with = [&](const wire::ConfigOperation& operation) {
+        request.resources[0].configs.push_back(operation);
+        return call<wire::IncrementalAlterConfigsResponse>(1, request).responses.at(0).error;
+    };
+    EXPECT_EQ(alter_with({.name = "message.format.version", .operation = 1}), ErrorCode::kNone);
+    EXPECT_EQ(alter_with({.name = "retention.ms", .value = "5"}), ErrorCode::kNone);
+    EXPECT_EQ(topic_config("t", "retention.ms"), "5");
+    EXPECT_EQ(alter_with({.name = "unknown", .value = "5"}), ErrorCode::kInvalidConfig);
+}
+
+TEST_F(ConformanceTest, TheFirstMemberOfAConsumerGroupGetsEpochTwo) {
+    wire::ConsumerGroupHeartbeatRequest beat{.group_id = "g", .member_id = "m"};
+    beat.rebalance_timeout_ms = 60'000;
+    beat.topics = std::vector<std::string>{"t"};
+    EXPECT_EQ(call<wire::ConsumerGroupHeartbeatResponse>(1, beat).member_epoch, 2);
+}
+
+TEST_F(ConformanceTest, AProducerHasACoordinatorEpochAfterItsTransaction) {
+    const auto producer =
+        call<wire::InitProducerIdResponse>(4, wire::InitProducerIdRequest{"id", 60'000});
+    records::RecordBatchBuilder builder({producer.producer_id, producer.producer_epoch, 0, true});
+    builder.add({.timestamp_ms = 1});
+    const std::string batch = std::move(builder).finish();
+    wire::ProduceRequest write = produce_request("t", 0, batch);
+    write.transactional_id = "id";
+    call<wire::ProduceResponse>(12, write);
+    const wire::EndTxnRequest commit{"id", producer.producer_id, producer.producer_epoch, true};
+    ASSERT_EQ(call<wire::EndTxnResponse>(5, commit).error, ErrorCode::kNone);
+    run_until([&] { return broker.find("t", 0)->info().high_watermark == Offset{2}; });
+    const wire::DescribeProducersRequest request{.topics = {{"t", {0}}}};
+    const auto described = call<wire::DescribeProducersResponse>(0, request)
+                               .topics.at(0)
+                               .partitions.at(0)
+                               .producers.at(0);
+    EXPECT_EQ(described.transaction_from, -1);
+    EXPECT_EQ(described.coordinator_epoch, 0);
+}
+
+TEST_F(ConformanceTest, AnElectionNamesTheMissingTopicOrPartition) {
+    wire::ElectLeadersRequest request;
+    request.topics = std::vector<wire::TopicPartitions>{{"missing", {0}}, {"t", {9}}};
+    const auto topics = call<wire::ElectLeadersResponse>(2, request).topics;
+    EXPECT_EQ(topics.at(0).partitions.at(0).error_message, "No such topic as missing");
+    EXPECT_EQ(topics.at(1).partitions.at(0).error_message, "No such partition as t-9");
+}
+
+class ShareConformanceTest : public ConformanceTest {
+protected:
+    std::int32_t join() {
+        wire::ShareGroupHeartbeatRequest beat{.group_id = "g", .member_id = "m"};
+        beat.topics = std::vector<std::string>{"t"};
+        return call<wire::ShareGroupHeartbeatResponse>(1, beat).member_epoch;
+    }
+};
+
+TEST_F(ShareConformanceTest, TheFirstMemberGetsEpochTwo) {
+    EXPECT_EQ(join(), 2);
+}
+
+TEST_F(ShareConformanceTest, ADescriptionSaysWhetherTheGroupHasAnotherType) {
+    join();
+    const wire::ConsumerGroupDescribeRequest request{.group_ids = {"g", "h"}};
+    const auto groups = call<wire::ConsumerGroupDescribeResponse>(1, request).groups;
+    EXPECT_EQ(groups.at(0).error_message, "Group g is not a consumer group.");
+    EXPECT_EQ(groups.at(1).error_message, "Group h not found.");
+}
+
+TEST_F(ShareConformanceTest, TheBatchSizeSplitsAcquiredRecordsBetweenBatches) {
+    join();
+    wire::ShareFetchRequest request{.group_id = "g", .member_id = "m"};
+    request.max_wait_ms = 1'000;
+    request.max_bytes = 1 << 20;
+    request.max_records = 100;
+    request.batch_size = 3;
+    request.topics = {{.id = broker.topic_uuid("t"), .partitions = {{.index = 0}}}};
+    ASSERT_EQ(call<wire::ShareFetchResponse>(1, request).error, ErrorCode::kNone);
+    for (int batch = 0; batch < 5; ++batch) produce("t", {"a", "b"});
+    request.session_epoch = 1;
+    const auto response = call<wire::ShareFetchResponse>(1, request);
+    std::vector<std::int64_t> bounds;
+    for (const wire::AcquiredRecords& range : response.topics.at(0).partitions.at(0).acquired)
+        bounds.insert(bounds.end(), {range.first_offset, range.last_offset});
+    EXPECT_EQ(bounds, (std::vector<std::int64_t>{0, 3, 4, 7, 8, 9}));
+}
+
 TEST(ConfigConformanceTest, ValuesAreCheckedAndReportedAsInKafka) {
     const auto is_valid = [](const std::string& name, const std::string& value) {
         return broker::check_config(*broker::find_config_rule(name), {name, value}).has_value();

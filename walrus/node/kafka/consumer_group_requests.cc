@@ -109,8 +109,7 @@ void describe_consumers(const std::string& name, bool includes_operations,
     const broker::ConsumerGroup* const group = list.context().groups.consumer_group(name);
     if (group == nullptr) {
         described.error = ErrorCode::kGroupIdNotFound;
-        described.error_message =
-            "the consumer group does not exist, or does not use group.protocol=consumer";
+        described.error_message = missing_group_message(list.context(), name, "consumer");
         return out.write(described);
     }
     const auto sees = [&](const auto& topic) { return asker.sees(Resource::kTopic, topic.first); };

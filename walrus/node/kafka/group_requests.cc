@@ -277,14 +277,14 @@ void handle(const Context& context, OffsetDeleteRequest request, Call call) {
     OffsetDeleteResponse response;
     std::vector<broker::TopicPartition> places;
     for (const OffsetDeleteTopic& topic : request.topics) {
-        if (!call.asker.may(Operation::kRead, Resource::kTopic, topic.name))
-            return call.answer(OffsetDeleteResponse{.error = ErrorCode::kTopicAuthorizationFailed});
+        const bool may_read = call.asker.may(Operation::kRead, Resource::kTopic, topic.name);
         response.topics.push_back({.name = topic.name});
         for (const OffsetDeletePartition& partition : topic.partitions) {
-            const bool exists = context.broker.find(topic.name, partition.index) != nullptr;
-            if (exists) places.push_back({topic.name, partition.index});
-            response.topics.back().partitions.push_back(
-                {partition.index, exists ? ErrorCode::kNone : ErrorCode::kUnknownTopicOrPartition});
+            ErrorCode error = may_read ? ErrorCode::kNone : ErrorCode::kTopicAuthorizationFailed;
+            if (may_read && context.broker.find(topic.name, partition.index) == nullptr)
+                error = ErrorCode::kUnknownTopicOrPartition;
+            if (error == ErrorCode::kNone) places.push_back({topic.name, partition.index});
+            response.topics.back().partitions.push_back({partition.index, error});
         }
     }
     context.groups.forget_offsets(

@@ -1,4 +1,6 @@
 // ElectLeaders, AlterPartitionReassignments, ListPartitionReassignments.
+#include <fmt/format.h>
+
 #include "walrus/node/kafka/requests.h"
 #include "walrus/node/kafka/waiting_answer.h"
 
@@ -9,9 +11,14 @@ using namespace protocol::kafka;
 namespace {
 
 // Of a partition that is to be elected for; kNone: its preferred node is to be tried.
-PartitionOutcome check_election(const broker::PartitionView* partition, std::int32_t index,
-                                bool is_unclean) {
-    if (partition == nullptr) return {index, ErrorCode::kUnknownTopicOrPartition};
+PartitionOutcome check_election(const broker::Broker& broker, const std::string& topic,
+                                std::int32_t index, bool is_unclean) {
+    const broker::PartitionView* const partition = broker.find(topic, index);
+    if (partition == nullptr)
+        return {index, ErrorCode::kUnknownTopicOrPartition,
+                broker.find(topic, 0) == nullptr
+                    ? fmt::format("No such topic as {}", topic.substr(0, kMaxMessage))
+                    : fmt::format("No such partition as {}-{}", topic, index)};
     const broker::BrokerId leader = partition->info().leader;
     if (is_unclean && leader < 0)
         return {index, ErrorCode::kEligibleLeadersNotAvailable,
@@ -40,7 +47,8 @@ PartitionOutcome check_reassignment(const broker::PartitionView* partition,
     const std::size_t factor = assigned > 0 ? assigned : partition->info().replicas.size();
     if (!may_change_factor && asked.replicas->size() != factor)
         return {asked.index, ErrorCode::kInvalidReplicationFactor,
-                "the assignment would change the replication factor, which the request forbids"};
+                fmt::format("The replication factor is changed from {} to {}", factor,
+                            asked.replicas->size())};
     return {asked.index};
 }
 
@@ -51,7 +59,12 @@ broker::StatusCallback filling(std::shared_ptr<const void> answer, PartitionOutc
     return [answer = std::move(answer), &outcome, impossible](const Status& status) {
         outcome.error = admin_error(status);
         if (outcome.error == ErrorCode::kInvalidConfig) outcome.error = impossible;
-        if (!status) outcome.error_message = status.error().message.substr(0, kMaxMessage);
+        if (status) return;
+        const std::string cause = status.error().message.substr(0, kMaxMessage);
+        outcome.error_message =
+            outcome.error == ErrorCode::kPreferredLeaderNotAvailable
+                ? fmt::format("The preferred leader was not available. Cause: {}", cause)
+                : cause;
     };
 }
 
@@ -79,8 +92,7 @@ void handle(const Context& context, ElectLeadersRequest request, Call call) {
         outcomes.reserve(topic.partitions.size());
         for (const std::int32_t index : topic.partitions) {
             const PartitionOutcome checked =
-                may ? check_election(context.broker.find(topic.name, index), index,
-                                     request.election_type != 0)
+                may ? check_election(context.broker, topic.name, index, request.election_type != 0)
                     : PartitionOutcome{index, answer->response.error};
             if (!request.topics && checked.error == ErrorCode::kElectionNotNeeded) continue;
             outcomes.push_back(checked);

@@ -282,8 +282,10 @@ void read_timestamps(const std::shared_ptr<TimestampLookup>& lookup, std::size_t
         broker::BatchCursor cursor(std::move(fetched));
         const auto next = cursor.next();
         const auto batch = next ? *next : std::nullopt;
-        if (batch && batch->producer_id() == producer.id)
+        if (batch && batch->producer_id() == producer.id) {
             producer.last_timestamp = batch->max_timestamp();
+            if (batch->is_transactional()) producer.coordinator_epoch = 0;
+        }
         lookup->loop.post([=] { read_timestamps(lookup, index + 1, alive); });
     };
     const Offset from = lookup->producers[index].last_batch_offset;

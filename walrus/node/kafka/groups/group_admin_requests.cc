@@ -1,5 +1,7 @@
 // ListGroups, DescribeGroups and DeleteGroups.  Each may concern every group of the cluster, so
 // each works in slices.
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <cctype>
 #include <set>
@@ -67,7 +69,7 @@ void describe_group(const std::string& name, bool includes_operations,
         described.state = "Dead";  // Kafka's state of a group that it does not know.
         if (list.call().version >= kUnknownGroupIsError) {
             described.error = ErrorCode::kGroupIdNotFound;
-            described.error_message = "there is no classic group with this id";
+            described.error_message = missing_group_message(context, name, "classic");
         } else if (includes_operations) {
             described.authorized_operations = asker.operations_on(Resource::kGroup, name);
         }
@@ -136,6 +138,14 @@ void delete_groups(const Context& context, const GroupDeletion& answer, std::siz
 }
 
 }  // namespace
+
+std::string missing_group_message(const Context& context, const std::string& group,
+                                  std::string_view type) {
+    const std::string name = group.substr(0, kMaxMessage);
+    if (is_share_group(context, group) || context.groups.summary(group))
+        return fmt::format("Group {} is not a {} group.", name, type);
+    return fmt::format("Group {} not found.", name);
+}
 
 // Clients ask every broker, and each broker lists the groups that it coordinates.
 void handle(const Context& context, wire::ListGroupsRequest request, Call call) {

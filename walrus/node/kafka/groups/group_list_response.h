@@ -12,6 +12,10 @@
 
 namespace walrus::node::kafka {
 
+// Returns Kafka's message for GROUP_ID_NOT_FOUND in a description of a group of this type.
+std::string missing_group_message(const Context& context, const std::string& group,
+                                  std::string_view type);
+
 // A response that has reached this size describes no further groups.
 inline constexpr std::size_t kMaxGroupListBytes = 256 << 20;
 

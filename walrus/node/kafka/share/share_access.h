@@ -18,11 +18,11 @@ inline broker::ShareGroups* available_share_groups(const Context& context) {
 inline ErrorCode share_coordinator_error(const Context& context, const Asker& asker,
                                          Operation operation, const std::string& group) {
     if (!asker.may(operation, Resource::kGroup, group)) return ErrorCode::kGroupAuthorizationFailed;
-    if (group.empty() || group.size() > context.options.groups.max_id_bytes)
+    const bool is_available = available_share_groups(context) != nullptr;
+    if (is_available && (group.empty() || group.size() > context.options.groups.max_id_bytes))
         return ErrorCode::kInvalidGroupId;
     if (const ErrorCode error = context.groups.refusal(); error != ErrorCode::kNone) return error;
-    return available_share_groups(context) == nullptr ? ErrorCode::kUnsupportedVersion
-                                                      : ErrorCode::kNone;
+    return is_available ? ErrorCode::kNone : ErrorCode::kUnsupportedVersion;
 }
 
 // Returns a message for the errors whose names do not tell the user what to do.

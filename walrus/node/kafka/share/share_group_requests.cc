@@ -46,7 +46,8 @@ wire::DescribedShareGroup describe_share_group(const Context& context, const Ask
     if (error != ErrorCode::kNone) return failure(error);
     const broker::ShareGroup* const group =
         available_share_groups(context)->coordinator().find(name);
-    if (group == nullptr) return failure(ErrorCode::kGroupIdNotFound);
+    if (group == nullptr)
+        return {ErrorCode::kGroupIdNotFound, missing_group_message(context, name, "share"), name};
     wire::DescribedShareGroup described{.group_id = name,
                                         .state = group->members().empty() ? "Empty" : "Stable",
                                         .group_epoch = group->epoch(),
