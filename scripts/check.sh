@@ -32,6 +32,7 @@
 #     headers       each public header compiles alone
 #     spec-full     all models and known bugs of the specification
 #     differential  the same random requests to Kafka and to Walrus, on one broker and on three
+#     kafka-suite   Kafka's own integration tests on Walrus (needs Maven Central and namespaces)
 #     kubernetes    the Helm chart, and Kafka's Compose files (needs micromamba, git history)
 #     stores        the known crash defects of public stores (needs a current Go, npm and pip)
 #     known-losses  the published data losses of Kafka, NATS and Redis (needs a current Go)
@@ -53,9 +54,9 @@ rules=(layers tidy lint self-tests format)
 ci_steps=(slow faults rare-faults java object-store upgrade sanitized threads clang-tidy)
 # The scenarios come first, so that the other steps are built while they wait.
 sliced_steps=(gray gray-full gray-kafka scenarios partitions mutants known-losses stores
-    differential kubernetes spec-full dev-programs dev-scripts tsan fuzz headers)
+    differential kafka-suite kubernetes spec-full dev-programs dev-scripts tsan fuzz headers)
 declare -A part_counts=([scenarios]=3 [dev-programs]=4 [dev-scripts]=3 [tsan]=2 [gray-kafka]=3
-    [gray-full]=7 [known-losses]=2 [spec-full]=4)
+    [gray-full]=7 [known-losses]=2 [spec-full]=4 [kafka-suite]=4)
 declare -A suites=(
     [faults]=scenarios/suites/quick.toml
     [rare-faults]=scenarios/suites/rare-faults.toml
@@ -366,6 +367,10 @@ run_step() {
                     /usr/bin/python3 -B walrus/tests/deployment/chart_test.py
             ;;
         differential) differential ;;
+        kafka-suite)
+            install --with-kafka-tests && build gate walrusd walrus-cli &&
+                env -u WALRUSD -u WALRUS_CLI scripts/kafka_suite.py --shard "$(shard_of "$1")"
+            ;;
         stores)
             build gate walrus-harness && scenarios/known/stores/check_stores.py --states 450 \
                 --harness build/gate/harness/walrus-harness

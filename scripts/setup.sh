@@ -7,6 +7,7 @@
 #     --without-checks  omit what only the tests need; the rest is enough for walrus-harness
 #     --without-rust    omit Rust, which only the comparison with the original Rust Walrus needs
 #     --with-kafka      add Java, Maven and a Kafka broker to compare against
+#     --with-kafka-tests  add Java, Maven and Kafka's test jars for scripts/kafka_suite.py
 #     --with-minio      add MinIO for the tests of object storage (needs micromamba)
 #     --with-helm       add Helm and a Kubernetes API server for the chart (needs micromamba)
 #     --with-nats       build a current NATS server for scenarios/known (needs Go 1.26)
@@ -17,6 +18,7 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 with_kafka=false
+with_kafka_tests=false
 with_minio=false
 with_helm=false
 with_nats=false
@@ -31,6 +33,7 @@ for argument in "$@"; do
         --list) list=true ;;
         --with-packaging) with_packaging=true ;;
         --with-kafka) with_kafka=true ;;
+        --with-kafka-tests) with_kafka_tests=true ;;
         --with-minio) with_minio=true ;;
         --with-helm) with_helm=true ;;
         --with-nats) with_nats=true ;;
@@ -146,6 +149,7 @@ if $with_checks; then
 fi
 if $with_packaging; then packages+=(debhelper help2man patchelf po-debconf); fi
 if $with_kafka; then packages+=(python3-kafka); fi # scripts/diff_kafka.py
+if $with_kafka_tests; then packages+=(iproute2 openssl); fi
 if $list; then
     printf '%s\n' "${packages[@]}"
     exit 0
@@ -339,6 +343,11 @@ fi
 if $with_nats && ! build_current_nats; then
     die "cannot build nats-server: --with-nats needs Go 1.26 or newer on PATH. You can also put a
 released nats-server into build/tools."
+fi
+if $with_kafka_tests &&
+    ! fetch_jars "Kafka's test suite" walrus/tests/kafka_suite/pom.xml build/kafka-suite; then
+    die "cannot fetch Kafka's test jars: --with-kafka-tests needs Java, Maven and access to Maven
+Central."
 fi
 if $with_checks && ! fetch_other_servers; then
     echo "setup.sh: WARNING: nats-server or beanstalkd is missing, so its tests are skipped.

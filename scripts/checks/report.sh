@@ -112,7 +112,7 @@ step() {
             echo "To repeat this step: WALRUS_SEED=${WALRUS_SEED:-1} scripts/check.sh --only $name"
     fi
     mapfile -t -O "${#remarks[@]}" remarks \
-        < <(sed -nE "s/^(Repeating|No verdict:) /$name: &/p" "$log")
+        < <(sed -nE "s/^(Repeating|No verdict:|Listed but passed:) /$name: &/p" "$log")
     count_tests "$name" "$log"
     [[ $result != FAILED || $step_failed -gt 0 ]] || step_failed=1
     passed=$((passed + step_passed))
@@ -139,7 +139,7 @@ count_tests() {
         step_failed=$(awk -F'[=,)]' '/^FAILED/ { n = $2 + $4 } END { print n + 0 }' "$2")
         step_passed=$((ran - step_failed))
     fi
-    if read -r _ good _ bad _ skipped _ < <(grep '^Scenarios: [0-9]* passed' "$2"); then
+    if read -r _ good _ bad _ skipped _ < <(grep -E '^(Scenarios|Tests): [0-9]* passed' "$2"); then
         step_passed=$((step_passed + good))
         step_failed=$((step_failed + bad))
         step_skipped=$((step_skipped + skipped))

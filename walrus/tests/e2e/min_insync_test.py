@@ -5,6 +5,7 @@ import os
 import socket
 import struct
 
+from lib.committed import read
 from lib.kafka_wire import Wire
 from lib.one_and_three import Served, run_tests, start_cluster
 from lib.partition_requests import (LATEST, Replicas, alter_configs, append, describe_replicas,
@@ -95,6 +96,23 @@ class DeadBrokers(Served):
         for broker in followers:
             self.servers[broker - 1].kill()
         self.check_rejected_until_restart(topic, leader, followers)
+
+    def test_a_graceful_shutdown_moves_the_writes_of_a_single_replica(self) -> None:
+        """Kafka's testBumpTransactionalEpoch* expect the partition to go offline instead."""
+        topic = self.topic(walrus_replication_factor="1")
+        self.wait_for(1, topic, lambda found: found.leader > 0)
+        stopped = self.replicas(1, topic).leader
+        self.until("a write", lambda: self.write(stopped, topic) == 0)
+        self.assertEqual(self.servers[stopped - 1].end(), 0)
+        other = stopped % 3 + 1
+        self.wait_for(other, topic, lambda found: found.leader not in (-1, stopped))
+        leader = self.replicas(other, topic).leader
+        self.until("a write", lambda: self.write(leader, topic) == 0)
+        self.servers[stopped - 1].start()
+        self.servers[leader - 1].kill()
+        self.servers[leader - 1].start()
+        self.assertEqual(self.end_offset(topic), 2)
+        self.assertEqual([offset for offset, *_ in read(self.bootstrap, topic)], [0, 1])
 
     def test_a_dead_broker_stays_a_replica_and_leaves_the_isr(self) -> None:
         topic, dead, alive = self.replicated_topic()
