@@ -29,7 +29,7 @@ walrus_room(compare_kafka
           requests/cluster_client.cc requests/consume_step.cc requests/coordinator_steps.cc
           requests/member_steps.cc requests/prepared_batches.cc requests/produce_step.cc
           requests/request_client.cc requests/share_client.cc requests/share_steps.cc
-          requests/operator_client.cc
+          requests/operator_client.cc requests/lookup_steps.cc
   DEPS         walrus::base walrus::harness_driver walrus::harness_launch
   PRIVATE_DEPS fmt::fmt nlohmann_json::nlohmann_json walrus::harness_metrics
                walrus::client OpenSSL::Crypto OpenSSL::SSL walrus::httplib PkgConfig::rdkafka

@@ -9,6 +9,7 @@
 #include "compare/kafka/java/java_clients.h"
 #include "compare/kafka/java/java_config.h"
 #include "compare/kafka/kafka_producer.h"
+#include "compare/kafka/requests/request_client.h"
 #include "compare/kafka/streams/stream_clients.h"
 #include "walrus/base/random.h"
 #include "walrus/base/text.h"
@@ -174,6 +175,10 @@ Result<std::unique_ptr<harness::GroupConsumer>> KafkaStreams::consumer(
 Result<harness::ScanOutcome> KafkaStreams::scan(
     const TopicSet& topics, const std::function<void(const harness::IncomingRecord&)>& visit) {
     return scan_partitions(consumer_properties(host_.options), topics, visit);
+}
+
+std::unique_ptr<harness::RequestClient> KafkaStreams::request_client() {
+    return make_request_client(host_.options);
 }
 
 }  // namespace walrus::compare

@@ -42,6 +42,7 @@ public:
     Result<harness::ScanOutcome> scan(
         const harness::TopicSet& topics,
         const std::function<void(const harness::IncomingRecord&)>& visit) override;
+    std::unique_ptr<harness::RequestClient> request_client() override;
 
     // Returns the name of the first topic of open_topics(), or "" before that call.
     const std::string& first_topic() const { return first_topic_; }

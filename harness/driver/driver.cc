@@ -129,4 +129,8 @@ Status check_supported(const Capabilities& capabilities, Durability durability,
     return {};
 }
 
+std::unique_ptr<RequestClient> Streams::request_client() {
+    return nullptr;
+}
+
 }  // namespace walrus::harness

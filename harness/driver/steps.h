@@ -30,6 +30,8 @@ enum class StepAction {
     kDeleteGroups,
     kShareConsume,
     kAlterTopics,
+    kMetadata,
+    kSearchByTime,
     // The harness does the rest itself.
     kCreateTopics,
     kDeleteTopics,
@@ -86,6 +88,11 @@ struct Step {
     std::uint64_t max_bytes = 0;    // A consumer stops when it has this many bytes.  0 means never.
     std::uint64_t delay_ns = 0;
     std::string prefix = {};
+    std::uint64_t record_bytes = 0;  // The size of each random value.  0 selects JSON events.
+    bool reconnect = false;          // Each operation has a new producer with new connections.
+    std::uint32_t transaction_version = 1;
+    bool offsets = false;        // A transaction also commits an offset for each of its partitions.
+    std::string bystander = {};  // The action of another application: "produce", "commit" or "".
 
     bool operator==(const Step&) const = default;
 };
@@ -97,6 +104,8 @@ struct StepCall {
     // Counts one operation with its latency, and the bytes of its records before compression.  Any
     // thread may call it.
     std::function<void(std::uint64_t latency_ns, std::uint64_t bytes)> completed;
+    // Counts the records that a consume step has fetched.  It can be empty.
+    std::function<void(std::uint64_t records)> fetched = {};
 };
 
 // A client that sends prepared Kafka requests.  It needs far less CPU time than a client library,
@@ -119,6 +128,12 @@ public:
     // broker has the configs.  `topics` must outlive the result.
     virtual Result<std::unique_ptr<ShareGroup>> open_share_group(const TopicSet& topics,
                                                                  const std::string& name) const = 0;
+    // Returns a function that produces one record to `topic`, or commits one of its offsets for the
+    // group `number`, on its own connection.  The function is empty if that is not supported.
+    virtual std::function<Status()> make_bystander(const TopicSet& /*topic*/, StepAction /*action*/,
+                                                   std::uint32_t /*number*/) const {
+        return {};
+    }
 };
 
 // The object store that the harness starts for one repetition of a row with `object_store = true`.

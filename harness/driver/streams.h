@@ -125,6 +125,8 @@ struct ScanOutcome {
     bool truncated = false;
 };
 
+class RequestClient;
+
 // producer() and consumer() may be called from any thread.  The TopicSet and the listener must
 // outlive the client that they are given to.
 class Streams {
@@ -160,6 +162,8 @@ public:
     // Reads every partition from its start offset to its present end, without a consumer group.
     virtual Result<ScanOutcome> scan(const TopicSet& topics,
                                      const std::function<void(const IncomingRecord&)>& visit) = 0;
+    // Returns a new client for steps on kept brokers, which have no Nodes in this process, or null.
+    virtual std::unique_ptr<RequestClient> request_client();
 };
 
 }  // namespace walrus::harness

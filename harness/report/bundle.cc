@@ -208,7 +208,7 @@ private:
             json& figures = line.at("figures");
             const json& old_figures = old.contains("figures") ? old.at("figures") : none;
             for (const char* added : {"slowest_ns", "p50_ratio", "p50_ratio_low", "p50_ratio_high",
-                                      "bytes_per_s", "window_ns"}) {
+                                      "bytes_per_s", "window_ns", "quotient", "p50_quotient"}) {
                 if (!old_figures.contains(added)) figures.erase(added);
             }
             // The anomalies of failed repetitions were not counted.

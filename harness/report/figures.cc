@@ -16,14 +16,11 @@ using nlohmann::json;
 
 constexpr double kSameShare = 1e-12;
 
-const char* figure_unit(Measure measure) {
-    if (measure == Measure::kScan) return "B/s";
-    return is_time(measure) ? "s" : "records/s";
-}
-
 // What the figure of a measure is computed from, below a repetition.
 const char* figure_source(Measure measure) {
     switch (measure) {
+        case Measure::kStepP99: return "/write/latency_ns";
+        case Measure::kStepRate:
         case Measure::kAppend:
         case Measure::kTail: return "/write/records";
         case Measure::kMaxRate: return "/write/sustained_rate_per_s";
@@ -189,7 +186,7 @@ void add_broker_figures(const Line& line, const std::string& each, std::vector<F
 
 // Appends the throughput in bytes, the window, and the figures of a Kafka workload.
 void add_volume_figures(const Line& line, const std::string& each, std::vector<Figure>& figures) {
-    if (line.measure == Measure::kScan || is_time(line.measure)) return;
+    if (line.measure == Measure::kScan || is_time(line.measure) || has_steps(line.measure)) return;
     figures.push_back({"bytes_per_s", line.bytes_per_s, "B/s", each + figure_source(line.measure)});
     figures.push_back({"window_ns", static_cast<double>(line.window_ns), "ns",
                        each + (reads_backlog(line.measure) ? "/read/ns" : "/write/window_ns")});
@@ -203,6 +200,26 @@ void add_volume_figures(const Line& line, const std::string& each, std::vector<F
         figures.push_back({"client_errors", static_cast<double>(line.client_errors), "records",
                            each + "/write/client_errors"});
     }
+}
+
+// Appends the values of each step, and the costs of an operation.
+void add_step_figures(const Line& line, const std::string& each, std::vector<Figure>& figures) {
+    for (std::size_t i = 0; i < line.steps.size(); ++i) {
+        for (const auto& [name, value] : line.steps[i].values) {
+            const char* of = name.ends_with("_ns") ? "ns" : name.ends_with("_bytes") ? "B" : "";
+            figures.push_back({fmt::format("{}: {}", line.steps[i].name, name), value, of,
+                               fmt::format("{}/write/steps/{}/values", each, i)});
+        }
+    }
+    if (line.measure != Measure::kStepRate && line.measure != Measure::kStepP99) return;
+    add_broker_figures(line, each, figures);
+    if (line.measure != Measure::kStepRate) return;
+    const std::string cpu = each + "/write/broker/cpu_ns";
+    figures.push_back({"cpu_per_operation_ns", line.cpu_per_operation_ns, "ns", cpu});
+    figures.push_back({"main_thread_per_operation_ns", line.main_thread_per_operation_ns, "ns",
+                       each + "/write/steps"});
+    if (line.cpu_over_baseline > 0)
+        figures.push_back({"cpu_over_baseline", line.cpu_over_baseline, "x", cpu});
 }
 
 }  // namespace
@@ -256,27 +273,29 @@ std::vector<Figure> figures_of(const Line& line) {
         add("installed_bytes", double(line.installed_bytes), "B",
             "/write/counters/installed_bytes");
     }
-    const auto add_ratio = [&](const std::string& name, const Ratio& ratio, const auto& source) {
-        figures.push_back({name, ratio.value, "x", source});
+    const auto add_ratio = [&](const std::string& name, double median, const Ratio& ratio,
+                               const auto& source) {
+        figures.push_back({name, median, "x", source});
         figures.push_back({name + "_low", ratio.low, "x", source});
         figures.push_back({name + "_high", ratio.high, "x", source});
     };
     if (line.ratio.valid()) {
-        add_ratio("ratio", line.ratio, line.p50_ratio.valid() ? latency : figure);
+        add_ratio("ratio", line.median_ratio, line.ratio,
+                  line.p50_ratio.valid() ? latency : figure);
         figures.push_back({"pairs", double(line.ratio.pairs), "", each + "/round"});
     }
     // Later ones come last: columns of a table that others read stay where they are.
     if (has_append_latency(line.measure))
         add("slowest_ns", double(line.slowest_ns), "ns", "/write/latency_ns");
-    if (line.p50_ratio.valid()) add_ratio("p50_ratio", line.p50_ratio, latency);
+    if (line.p50_ratio.valid())
+        add_ratio("p50_ratio", line.median_p50_ratio, line.p50_ratio, latency);
     add_volume_figures(line, each, figures);
-    for (std::size_t i = 0; i < line.steps.size(); ++i) {
-        for (const auto& [name, value] : line.steps[i].values) {
-            const char* of = name.ends_with("_ns") ? "ns" : name.ends_with("_bytes") ? "B" : "";
-            figures.push_back({fmt::format("{}: {}", line.steps[i].name, name), value, of,
-                               fmt::format("{}/write/steps/{}/values", each, i)});
-        }
-    }
+    add_step_figures(line, each, figures);
+    if (line.ratio.valid())
+        figures.push_back(
+            {"quotient", line.ratio.value, "x", line.p50_ratio.valid() ? latency : figure});
+    if (line.p50_ratio.valid())
+        figures.push_back({"p50_quotient", line.p50_ratio.value, "x", latency});
     return figures;
 }
 

@@ -100,9 +100,10 @@ std::string table_html(const RunResult& result, const Table& table) {
         text += "</tr>\n";
         const std::string comparison = table.is_stream ? stream_comparison(*line.line) : "";
         if (comparison.empty()) continue;
-        text += fmt::format("<tr class=\"ratios\"><td colspan=\"{}\"{}>{}</td></tr>\n",
-                            order.size(), mark_attributes(mark_of(result, *line.line, "ratio", "")),
-                            escape_xml(with_signs(comparison)));
+        text +=
+            fmt::format("<tr class=\"ratios\"><td colspan=\"{}\"{}>{}</td></tr>\n", order.size(),
+                        mark_attributes(mark_of(result, *line.line, "quotient", "")),
+                        escape_xml(with_signs(comparison)));
     }
     return text + "</tbody></table></div>\n";
 }

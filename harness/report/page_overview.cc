@@ -157,8 +157,7 @@ std::string run_facts_html(const RunResult& result, const std::vector<Line>& lin
     }
     std::string text = "<ul class=\"facts\">\n";
     // Steps read no records back.
-    if (lines.empty() ||
-        std::ranges::count(lines, Measure::kSteps, &Line::measure) < std::ssize(lines)) {
+    if (lines.empty() || !std::ranges::all_of(lines, has_steps, &Line::measure)) {
         text += fact_tile(format_count(checked), "acknowledged records read back");
         text += fact_tile(format_count(anomalies), "records lost, corrupt or duplicated");
     }

@@ -184,7 +184,6 @@ svg .whisker { stroke: var(--ink); stroke-width: 1.5; }
 )css";
 
 constexpr std::string_view kStandaloneStyle = R"css(
-:root { color-scheme: normal; }
 .backdrop { fill: var(--card); }
 text { font-family: system-ui, "Segoe UI", Helvetica, Arial, sans-serif; fill: var(--ink); }
 path { fill: none; }
@@ -192,6 +191,18 @@ path { fill: none; }
 .row-name { font-size: 12.5px; font-weight: 650; }
 .value { font-size: 12px; }
 )css";
+
+// Replaces each var(--name) in `style` with the first value that `colours` gives the name.
+std::string with_colours(std::string style, std::string_view colours) {
+    constexpr std::string_view kCall = "var(";
+    for (std::size_t at = style.find(kCall); at != std::string::npos; at = style.find(kCall, at)) {
+        const std::size_t length = style.find(')', at) - at;
+        const std::string name = style.substr(at + kCall.size(), length - kCall.size()) + ": ";
+        const std::string_view value = colours.substr(colours.find(name) + name.size());
+        style.replace(at, length + 1, value.substr(0, value.find(';')));
+    }
+    return style;
+}
 
 }  // namespace
 
@@ -201,7 +212,10 @@ std::string_view page_style() {
 }
 
 std::string standalone_chart_style() {
-    return std::string(kColours).append(kStandaloneStyle).append(kWinnerStyle);
+    // Renderers other than browsers do not support CSS variables.
+    const std::string style = std::string(kStandaloneStyle).append(kWinnerStyle);
+    return with_colours(style, kColours) + "@media (prefers-color-scheme: dark) {" +
+           with_colours(style, kColours.substr(kColours.find("@media"))) + "}\n";
 }
 
 }  // namespace walrus::harness

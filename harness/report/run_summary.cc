@@ -9,7 +9,7 @@
 
 #include "harness/driver/in_short.h"
 #include "harness/driver/settings.h"
-#include "harness/report/fairness/fair_ratios.h"
+#include "harness/report/fair_ratios.h"
 #include "harness/report/table_model.h"
 
 namespace walrus::harness {

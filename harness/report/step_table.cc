@@ -13,11 +13,12 @@
 namespace walrus::harness {
 namespace {
 
-constexpr std::array<std::pair<const char*, const char*>, 15> kStepColumns = {{
+constexpr std::array<std::pair<const char*, const char*>, 16> kStepColumns = {{
     {"time", "time_ns"},
     {"operations", "operations"},
     {"records/s", "records_per_s"},
     {"p99", "p99_ns"},
+    {"bystander p99", "bystander_p99_ns"},
     {"MB/s", "mb_per_s"},
     {"CPU", "cpu_ns"},
     {"CPU/op", "cpu_per_operation_ns"},
@@ -113,6 +114,26 @@ std::vector<std::string> step_metrics(const Line& line) {
                                             metric, fmt::join(values, "; ")));
     }
     return sentences;
+}
+
+void add_operation_costs(const Row& row, const SystemResult& system, Line& line) {
+    std::vector<double> all_threads;
+    std::vector<double> main_thread;
+    for (const Repetition& repetition : system.repetitions) {
+        const WriteFigures& write = repetition.write;
+        if (!repetition.measured() || write.records == 0) continue;
+        double main_ns = 0;
+        for (std::size_t i = 0; i < std::min(row.steps.size(), write.steps.size()); ++i) {
+            const auto& values = write.steps[i].values;
+            if (row.steps[i].measured && values.contains("main_thread_ns"))
+                main_ns += values.at("main_thread_ns");
+        }
+        all_threads.push_back(static_cast<double>(write.broker.cpu_ns) /
+                              static_cast<double>(write.records));
+        main_thread.push_back(main_ns / static_cast<double>(write.records));
+    }
+    line.cpu_per_operation_ns = median(all_threads);
+    line.main_thread_per_operation_ns = median(main_thread);
 }
 
 }  // namespace walrus::harness

@@ -21,4 +21,7 @@ std::vector<std::vector<std::string>> step_rows(const std::vector<const Line*>& 
 // Returns one sentence for each metric that a step of the line has read.
 std::vector<std::string> step_metrics(const Line& line);
 
+// Adds the brokers' CPU time for each operation of the measured steps.
+void add_operation_costs(const Row& row, const SystemResult& system, Line& line);
+
 }  // namespace walrus::harness

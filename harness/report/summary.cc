@@ -8,8 +8,8 @@
 #include <map>
 
 #include "harness/driver/in_short.h"
-#include "harness/report/fairness/fair_ratios.h"
-#include "harness/report/fairness/steady_state.h"
+#include "harness/report/fair_ratios.h"
+#include "harness/report/steady_state.h"
 #include "harness/report/step_table.h"
 #include "walrus/base/text.h"
 
@@ -468,6 +468,7 @@ Line summarise_system(const RunResult& result, std::size_t row_index, std::size_
     if (row.row.measure == Measure::kFootprint) add_footprint(system, line);
     if (row.row.measure == Measure::kScan) line.device_reads = device_reads_of(system);
     line.steps = summarise_steps(system);
+    if (row.row.measure == Measure::kStepRate) add_operation_costs(row.row, system, line);
     line.warming_up = warm_up_evidence(result, line);
     line.saturated = saturation_evidence(result, line);
     add_warnings(system, line);
@@ -489,12 +490,19 @@ const RowResult* RunResult::find_row(std::string_view name) const {
 }
 
 bool has_append_latency(Measure measure) {
-    return measure != Measure::kScan && !is_time(measure) && !reads_backlog(measure);
+    return measure != Measure::kScan && !is_time(measure) && !reads_backlog(measure) &&
+           !has_steps(measure);
 }
 
 bool is_time(Measure measure) {
     return measure == Measure::kRestart || measure == Measure::kFootprint ||
-           measure == Measure::kSteps;
+           measure == Measure::kSteps || measure == Measure::kStepP99;
+}
+
+const char* figure_unit(Measure measure) {
+    if (measure == Measure::kScan) return "B/s";
+    if (measure == Measure::kStepRate) return "operations/s";
+    return is_time(measure) ? "s" : "records/s";
 }
 
 bool reads_backlog(Measure measure) {
@@ -522,6 +530,7 @@ double figure_of(const Row& row, const Repetition& repetition) {
     }
     switch (row.measure) {
         case Measure::kAppend:
+        case Measure::kStepRate:
         case Measure::kTail:
             return per_second(repetition.write.records, repetition.write.window_ns);
         case Measure::kScan:
@@ -531,6 +540,7 @@ double figure_of(const Row& row, const Repetition& repetition) {
         case Measure::kFootprint:
             return static_cast<double>(repetition.write.footprint.first_ack_ns) / kNsPerSecond;
         case Measure::kSteps: return static_cast<double>(repetition.write.window_ns) / kNsPerSecond;
+        case Measure::kStepP99: return latency_of(row, repetition, 0.99) / kNsPerSecond;
         case Measure::kMaxRate: return static_cast<double>(repetition.write.sustained_rate_per_s);
         case Measure::kCatchUp:
         case Measure::kDrain: return per_second(repetition.read.records, repetition.read.ns);
@@ -575,6 +585,7 @@ std::vector<Line> summarise_with_all_ratios(const RunResult& result) {
             lines.push_back(summarise_system(result, row, system));
         }
     }
+    make_ratios_quotients(result, lines);
     return lines;
 }
 

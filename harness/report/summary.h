@@ -91,6 +91,11 @@ struct Line {
 
     StreamSummary stream;
     std::vector<StepFigures> steps;  // The medians of the repetitions.
+    // kStepRate only: the CPU time of all brokers, and of the busiest main thread.  Both are
+    // medians.
+    double cpu_per_operation_ns = 0;
+    double main_thread_per_operation_ns = 0;
+    double cpu_over_baseline = 0;  // Less is better.  It is 0 if the line has no ratio.
 
     // The median length of the measurement, or 0 for scans, restarts and footprints.
     std::uint64_t window_ns = 0;
@@ -105,7 +110,11 @@ struct Line {
     std::uint64_t installed_bytes = 0;  // 0: the system does not tell.
 
     // Times better than the baseline (faster, or shorter); not valid for the baseline itself.
+    // The value is the quotient of the two lines' results.  The interval comes from the rounds.
     Ratio ratio;
+    // The medians of the rounds' ratios, which figures.json calls "ratio" and "p50_ratio".
+    double median_ratio = 0;
+    double median_p50_ratio = 0;
     bool is_baseline = false;
     std::string baseline;  // What the ratio is to: "rocksdb-wal", or "rocksdb-wal in <row>".
     // A row that measures cold scans is judged against plain reads of the same bytes.
@@ -138,6 +147,8 @@ std::vector<Line> summarise_with_all_ratios(const RunResult& result);
 bool has_append_latency(Measure measure);
 // The figure is a time, and a shorter one is better.
 bool is_time(Measure measure);
+// Returns the unit of Line::figure, such as "records/s".
+const char* figure_unit(Measure measure);
 // Readers work off what was written before they began.
 bool reads_backlog(Measure measure);
 // The rate is given, so systems differ in how long their appends take (kTail: until they are read).

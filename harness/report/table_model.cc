@@ -81,15 +81,21 @@ std::vector<Column> columns_of(const Table& table) {
                          : measure == Measure::kRestart   ? "restart"
                          : measure == Measure::kFootprint ? "start to first ack"
                          : measure == Measure::kSteps     ? "all steps"
+                         : measure == Measure::kStepP99   ? "p99"
                          : measure == Measure::kMaxRate   ? "sustained/s"
                          : reads_backlog(measure)         ? "read records/s"
-                                                          : "records/s";
+                                                          : figure_unit(measure);
     std::vector<Column> columns = {{"system", true}};
     const auto add = [&](const std::string& title) { columns.push_back({title, false}); };
     if (table.open_loop) add("offered/s");
     add(figure);
-    if (measure != Measure::kScan && !is_time(measure)) add("MB/s");
+    if (measure != Measure::kScan && !is_time(measure) && !has_steps(measure)) add("MB/s");
     add("min/max");
+    if (measure == Measure::kStepRate) {
+        add("CPU/op");
+        add("main loop/op");
+        if (table.compares()) add("CPU/base");
+    }
     if (has_append_latency(measure)) {
         for (const char* title : {"p50", "p99", "p99.9", "slowest"}) add(title);
         if (table.open_loop) {
@@ -120,6 +126,17 @@ void add_latency_cells(const Line& line, const Table& table, std::vector<Cell>& 
         // Nothing takes no time: then it was not measured.
         cells.push_back(ns == 0 ? Cell{"-", ""} : Cell{format_duration(ns), figure});
     };
+    if (line.measure == Measure::kStepRate) {
+        duration(static_cast<std::uint64_t>(line.cpu_per_operation_ns), "cpu_per_operation_ns");
+        duration(static_cast<std::uint64_t>(line.main_thread_per_operation_ns),
+                 "main_thread_per_operation_ns");
+        if (table.compares()) {
+            cells.push_back(
+                line.cpu_over_baseline > 0
+                    ? Cell{short_number(line.cpu_over_baseline) + "x", "cpu_over_baseline"}
+                    : Cell{"-", ""});
+        }
+    }
     if (has_append_latency(line.measure)) {
         duration(line.p50_ns, "p50_ns");
         duration(line.p99_ns, "p99_ns");
@@ -167,7 +184,7 @@ std::vector<Cell> cells_of(const Line& line, const Table& table) {
     }
     cells.push_back(withheld ? word("withheld")
                              : Cell{figure_text(line.measure, line.figure), "figure"});
-    if (line.measure != Measure::kScan && !is_time(line.measure)) {
+    if (line.measure != Measure::kScan && !is_time(line.measure) && !has_steps(line.measure)) {
         cells.push_back(withheld ? word("")
                                  : Cell{short_number(line.bytes_per_s / 1e6), "bytes_per_s"});
     }
@@ -201,8 +218,8 @@ void add_comparison(Table& table) {
             entry.cells.push_back(is_known ? Cell{ratio_text(ratio), figure}
                                            : Cell{line.is_baseline ? "1 (base)" : "", ""});
         };
-        if (has_p50) add_ratio(line.p50_ratio, "p50_ratio");
-        add_ratio(line.ratio, "ratio");
+        if (has_p50) add_ratio(line.p50_ratio, "p50_quotient");
+        add_ratio(line.ratio, "quotient");
         entry.cells.push_back({verdict_text(line), ""});
     }
 }
@@ -282,8 +299,8 @@ std::vector<std::string> method_sentences(const RunResult& result, const std::ve
         return sentences;
     }
     sentences.emplace_back(
-        "A ratio says how many times better a system is than the baseline, as the median over "
-        "paired rounds.");
+        "A ratio says how many times better a system is than the baseline, as the quotient of "
+        "their results.");
     sentences.emplace_back(
         std::ranges::any_of(lines, [](const Line& line) { return is_range(line.ratio); })
             ? "Brackets hold a 95 % confidence interval, or the full range below 6 rounds (93.75 % "
@@ -411,6 +428,8 @@ std::string_view Table::title() const {
         case Measure::kCatchUp: return "Catch-up reads";
         case Measure::kDrain: return "Backlog drain";
         case Measure::kFootprint: return "Footprint";
+        case Measure::kStepRate:
+        case Measure::kStepP99:
         case Measure::kSteps: return "Steps";
     }
     return "";
@@ -460,7 +479,7 @@ std::vector<Table> make_tables(const RunResult& result, const std::vector<Line>&
         table.settings = settings_of(result, table.lines);
         table.remarks = remarks_of(table.lines);
         if (table.is_stream) continue;
-        if (table.measure == Measure::kSteps) add_step_table(table);
+        if (has_steps(table.measure)) add_step_table(table);
         for (const TableLine& each : table.lines) add_steps(result, *each.line, table.remarks);
     }
     return tables;
@@ -517,7 +536,7 @@ std::vector<std::string> closing_sentences(const RunResult& result,
     for (const Line& line : lines) checked += line.records_checked;
     std::vector<std::string> sentences = stream_definitions(lines);
     std::ranges::move(method_sentences(result, lines), std::back_inserter(sentences));
-    const auto with_steps = std::ranges::count(lines, Measure::kSteps, &Line::measure);
+    const auto with_steps = std::ranges::count_if(lines, has_steps, &Line::measure);
     if (with_steps > 0) {
         sentences.emplace_back(
             "In steps, CPU time and disk traffic are sums over the brokers. The stall and the "

@@ -11,12 +11,12 @@
 #include <utility>
 #include <vector>
 
-#include "harness/resilience/ageing/resource_sampler.h"
 #include "harness/resilience/clients/load_burst.h"
 #include "harness/resilience/fault/fault.h"
 #include "harness/resilience/history/history_writer.h"
 #include "harness/resilience/node_health.h"
 #include "harness/resilience/prove.h"
+#include "harness/resilience/resource_sampler.h"
 
 namespace walrus::harness {
 

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "harness/driver/settings.h"
-#include "harness/resilience/ageing/ageing_findings.h"
+#include "harness/resilience/ageing_findings.h"
 #include "harness/resilience/availability/availability_text.h"
 #include "harness/resilience/history/validity.h"
 

@@ -6,7 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "harness/driver/settings.h"
-#include "harness/resilience/ageing/ageing_report.h"
+#include "harness/resilience/ageing_report.h"
 #include "harness/resilience/availability/availability_text.h"
 #include "harness/resilience/ending/checked_promises.h"
 #include "harness/resilience/history/loss_explanation.h"

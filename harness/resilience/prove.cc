@@ -14,7 +14,6 @@
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/nodes.h"
 #include "harness/driver/streams.h"
-#include "harness/resilience/ageing/resource_sampler.h"
 #include "harness/resilience/availability/cluster_monitor.h"
 #include "harness/resilience/clients/recovery_wait.h"
 #include "harness/resilience/clients/side_load.h"
@@ -27,6 +26,7 @@
 #include "harness/resilience/operator/random_operator.h"
 #include "harness/resilience/proof_consumer.h"
 #include "harness/resilience/proof_writer.h"
+#include "harness/resilience/resource_sampler.h"
 #include "harness/resilience/timeouts.h"
 
 namespace walrus::harness {

@@ -9,9 +9,9 @@
 
 #include "harness/driver/settings.h"
 #include "harness/report/svg.h"
-#include "harness/resilience/ageing/curve_charts.h"
 #include "harness/resilience/availability/availability_text.h"
 #include "harness/resilience/availability_charts.h"
+#include "harness/resilience/curve_charts.h"
 #include "harness/resilience/ending/checked_promises.h"
 #include "harness/resilience/page_frame.h"
 #include "harness/resilience/power_cut_section.h"

@@ -56,6 +56,8 @@ const ActivityDelta& surroundings_of(Measure measure, const Repetition& repetiti
         case Measure::kCatchUp:
         case Measure::kDrain:
         case Measure::kSteps:
+        case Measure::kStepRate:
+        case Measure::kStepP99:
         case Measure::kFootprint: break;
         case Measure::kScan:
         case Measure::kRestart: return repetition.read_back.activity;

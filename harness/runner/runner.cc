@@ -360,9 +360,12 @@ std::string describe_figure(const Row& row, const Repetition& repetition) {
         case Measure::kCatchUp:
         case Measure::kDrain:
             return format_count(static_cast<std::uint64_t>(figure)) + " records/s";
+        case Measure::kStepRate:
+            return format_count(static_cast<std::uint64_t>(figure)) + " operations/s";
         case Measure::kScan: return fmt::format("{:.2f} GB/s", figure / 1e9);
         case Measure::kRestart:
         case Measure::kSteps:
+        case Measure::kStepP99:
         case Measure::kFootprint: return format_duration(static_cast<std::uint64_t>(figure * 1e9));
     }
     return "";

@@ -10,6 +10,7 @@
 #include "harness/driver/settings.h"
 #include "harness/runner/child.h"
 #include "harness/runner/child_process.h"
+#include "harness/steps/step_runner.h"
 #include "harness/streams/broker_warm_up.h"
 #include "harness/worker/worker.h"
 
@@ -137,12 +138,14 @@ void warm_up(const Registry& registry, Job job, System& system, const LiveProgre
     const std::string directory = job.directory;
     int count = 0;
     const auto rehearse = [&](const Row& row, std::uint64_t deadline_ns) -> Result<double> {
-        job.row = as_kafka_workload(row, job.system);
+        const bool runs_steps = keeps_servers(row) && !row.steps.empty();
+        job.row = runs_steps ? row : as_kafka_workload(row, job.system);
         job.directory = fmt::format("{}/warm-up-{}", directory, ++count);
         std::error_code ignored;  // Opening the topics reports a missing directory.
         std::filesystem::create_directory(job.directory, ignored);
         const auto attached = open_system(registry, job);
         if (!attached) return attached.error();
+        if (runs_steps) return rehearse_steps(**attached, row, machine_clock(), progress);
         return rehearse_row(**attached, job.row, kernel_clock(), deadline_ns, progress);
     };
     system.note_warm_up(warm_up_brokers(job.warm_up_rows, rehearse, kernel_clock(), limit_ns));

@@ -142,7 +142,8 @@ std::vector<std::string> repetition_warnings(const Row& row, const Repetition& r
     if (!repetition.error.empty()) return warnings;
     const WriteFigures& write = repetition.write;
     add(warnings, memory_pressure_warning(write.activity));
-    if (row.measure == Measure::kScan || is_time(row.measure)) return warnings;
+    if (row.measure == Measure::kScan || is_time(row.measure) || has_steps(row.measure))
+        return warnings;
     add(warnings, client_bound_warning(records_per_s(write), ceiling_per_s));
     add(warnings,
         rollover_warning(write.effective_config, write.records * mean_payload_bytes(row.workload)));

@@ -13,9 +13,10 @@ namespace walrus::harness {
 
 inline constexpr std::array kLoads = {Load::kClosed, Load::kWindow, Load::kOpen, Load::kBurst};
 inline constexpr std::array kArrivals = {Arrivals::kUniform, Arrivals::kPoisson};
-inline constexpr std::array kMeasures = {Measure::kAppend,  Measure::kScan,      Measure::kRestart,
-                                         Measure::kMaxRate, Measure::kTail,      Measure::kCatchUp,
-                                         Measure::kDrain,   Measure::kFootprint, Measure::kSteps};
+inline constexpr std::array kMeasures = {Measure::kAppend,   Measure::kScan,      Measure::kRestart,
+                                         Measure::kMaxRate,  Measure::kTail,      Measure::kCatchUp,
+                                         Measure::kDrain,    Measure::kFootprint, Measure::kSteps,
+                                         Measure::kStepRate, Measure::kStepP99};
 inline constexpr auto kStepActions = [] {
     std::array<StepAction, static_cast<std::size_t>(StepAction::kDownloadObjects) + 1> all{};
     for (std::size_t i = 0; i < all.size(); ++i) all[i] = static_cast<StepAction>(i);

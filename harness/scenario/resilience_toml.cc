@@ -16,7 +16,7 @@
 #include "harness/scenario/fault_toml.h"
 #include "harness/scenario/gray_fault_toml.h"
 #include "harness/scenario/names.h"
-#include "harness/scenario/omb/omb_yaml.h"
+#include "harness/scenario/omb_yaml.h"
 #include "harness/scenario/resilience.h"
 #include "harness/scenario/scenario_parts.h"
 #include "harness/scenario/stream_toml.h"

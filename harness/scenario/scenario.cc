@@ -90,6 +90,8 @@ std::string_view measure_name(Measure measure) {
         case Measure::kDrain: return "drain";
         case Measure::kFootprint: return "footprint";
         case Measure::kSteps: return "steps";
+        case Measure::kStepRate: return "step-rate";
+        case Measure::kStepP99: return "step-p99";
     }
     return "unknown";
 }
@@ -108,6 +110,8 @@ std::string_view step_action_name(StepAction action) {
         "delete-groups",
         "share-consume",
         "alter-topics",
+        "metadata",
+        "search-by-time",
         "create-topics",
         "delete-topics",
         "wait",

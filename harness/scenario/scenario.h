@@ -43,7 +43,12 @@ enum class Measure {
     kDrain,    // Readers empty a written log, with writing going on or not.
     kFootprint,  // From the start to the first acknowledged record; what being idle costs.
     kSteps,      // The time and the costs of each of the row's steps.
+    kStepRate,   // The same, but the row is judged by the operations per second of its steps.
+    kStepP99,    // The same, but by the p99 of their operations, or of those of their bystander.
 };
+inline bool has_steps(Measure measure) {
+    return measure >= Measure::kSteps;
+}
 std::string_view measure_name(Measure measure);
 std::string_view step_action_name(StepAction action);
 inline constexpr std::uint32_t kMostSearchSteps = 32;  // Of kMaxRate.

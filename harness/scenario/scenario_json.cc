@@ -100,6 +100,11 @@ WALRUS_JSON_KEYS(Step) {
     io.later("max_bytes", v.max_bytes, v.max_bytes > 0);
     io.later("delay_ns", v.delay_ns, v.delay_ns > 0);
     io.later("prefix", v.prefix, !v.prefix.empty());
+    io.later("record_bytes", v.record_bytes, v.record_bytes > 0);
+    io.later("reconnect", v.reconnect, v.reconnect);
+    io.later("transaction_version", v.transaction_version, v.transaction_version != 1);
+    io.later("offsets", v.offsets, v.offsets);
+    io.later("bystander", v.bystander, !v.bystander.empty());
 }
 
 WALRUS_JSON_KEYS(Row) {

@@ -17,4 +17,9 @@ Result<LoadReport> run_steps(System& system, RowObjectStore* object_store,
                              const LoadRequest& request, PacedClock& clock,
                              const std::function<void(const std::string&)>& progress);
 
+// Runs the steps of a row on kept brokers, for longer than a measurement does.  Returns the JIT
+// compiler threads' share of the brokers' CPU time in the measured steps.
+Result<double> rehearse_steps(System& system, const Row& row, PacedClock& clock,
+                              const std::function<void(const std::string&)>& progress);
+
 }  // namespace walrus::harness

@@ -121,7 +121,7 @@ std::string TrendRow::text_of(double value) const {
     if (by_latency) return format_duration(static_cast<std::uint64_t>(value));
     const std::string text = figure_text(measure, value);
     if (is_time(measure)) return text;
-    return text + (measure == Measure::kScan ? " GB/s" : " records/s");
+    return text + " " + (measure == Measure::kScan ? "GB/s" : figure_unit(measure));
 }
 
 void TrendCollector::leave_out(const std::string& place, const std::string& why) {

@@ -4,6 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "harness/report/summary.h"
 #include "harness/report/tables.h"
 
 namespace walrus::harness {
@@ -31,8 +32,7 @@ nlohmann::json json_of(const TrendLine& line) {
 
 const char* unit_of(const TrendRow& row) {
     if (row.by_latency) return "ns";
-    if (is_time(row.measure)) return "s";
-    return row.measure == Measure::kScan ? "B/s" : "records/s";
+    return figure_unit(row.measure);
 }
 
 }  // namespace

@@ -66,6 +66,8 @@ Result<PhaseReport> run_measure(LoadSession& session, const LoadRequest& request
         case Measure::kCatchUp:
         case Measure::kDrain: return run_with_backlog(session, request);
         case Measure::kSteps:
+        case Measure::kStepRate:
+        case Measure::kStepP99:
         case Measure::kFootprint: break;  // They have no session.
     }
     return Error{Errc::kInvalidArgument, "unknown measure"};

@@ -62,6 +62,13 @@ void ClusterClient::close_busy_links() {
     });
 }
 
+Result<client::KafkaLink> ClusterClient::connect(const client::Address& address) const {
+    auto connected = client::KafkaLink::connect(address, options_);
+    if (connected && negotiates_)
+        WALRUS_RETURN_IF_ERROR(connected->max_version(kafka::ApiKey::kMetadata));
+    return connected;
+}
+
 Status ClusterClient::refresh(bool with_leaders) {
     const auto servers = client::parse_addresses(options_.bootstrap, client::kDefaultKafkaPort);
     if (!servers) return servers.error();
@@ -69,12 +76,12 @@ Status ClusterClient::refresh(bool with_leaders) {
     request.topics.emplace();
     for (const std::string& name : topics_.names)
         if (with_leaders) request.topics->push_back({.name = name});
+    const std::int16_t version = negotiates_ ? kLibraryMetadataVersion : std::int16_t{4};
     // Each refresh starts with another server, so that a broker with an old view delays only one.
     Result<kafka::MetadataResponse> response = Error{Errc::kClosed, "no bootstrap server"};
     for (std::size_t tries = 0; !response && tries < servers->size(); ++tries) {
-        auto server =
-            client::KafkaLink::connect((*servers)[refreshes_++ % servers->size()], options_);
-        response = server ? server->ask<kafka::MetadataResponse>(request, 4) : server.error();
+        auto server = connect((*servers)[refreshes_++ % servers->size()]);
+        response = server ? server->ask<kafka::MetadataResponse>(request, version) : server.error();
     }
     if (!response) return Error{Errc::kNotLeader, response.error().message};
     for (const kafka::MetadataBroker& broker : response->brokers)
@@ -117,7 +124,7 @@ Result<client::KafkaLink*> ClusterClient::link(std::int32_t broker) {
     const auto address = addresses_.find(broker);
     if (address == addresses_.end())
         return Error{Errc::kNotLeader, "a partition or group has no leader"};
-    auto connected = client::KafkaLink::connect(address->second, options_);
+    auto connected = connect(address->second);
     if (!connected) return Error{Errc::kNotLeader, connected.error().message};
     return &links_.emplace(broker, std::move(*connected)).first->second;
 }

@@ -10,6 +10,7 @@
 #include "harness/driver/parallel.h"
 #include "harness/driver/steps.h"
 #include "harness/metrics/paced_clock.h"
+#include "walrus/base/clock.h"
 #include "walrus/client/kafka_link.h"
 
 namespace walrus::compare {
@@ -17,6 +18,8 @@ namespace walrus::compare {
 namespace kafka = protocol::kafka;
 
 inline constexpr std::int32_t kRequestTimeoutMs = 120'000;
+// The Metadata version of current client libraries.
+inline constexpr std::int16_t kLibraryMetadataVersion = 12;
 
 // Returns the first error of a response or of its partitions.  An error that a retry can cure has
 // the code kNotLeader.
@@ -59,12 +62,18 @@ inline std::uint64_t now_ns() {
     return harness::machine_clock().monotonic_ns();
 }
 
+inline std::int64_t wall_time_ms() {
+    return static_cast<std::int64_t>(system_clock().wall_ms());
+}
+
 // Used by one thread at a time.  Both arguments must outlive it.
 class ClusterClient {
 public:
     ClusterClient(const client::KafkaOptions& options, const harness::TopicSet& topics)
         : options_(options), topics_(topics) {}
 
+    // Makes each new connection start with ApiVersions, as that of a client library does.
+    void negotiate_versions() { negotiates_ = true; }
     // Calls `attempt` until it succeeds.  After an error that a retry can cure, the leaders and the
     // coordinator are looked up again.  Fails after two minutes of such errors.
     Status retry(const std::function<Status()>& attempt);
@@ -109,6 +118,8 @@ public:
 private:
     // Asks a bootstrap server for the brokers, and for the leaders if they are needed.
     Status refresh(bool with_leaders);
+    // Opens a new connection.
+    Result<client::KafkaLink> connect(const client::Address& address) const;
 
     const client::KafkaOptions& options_;
     const harness::TopicSet& topics_;
@@ -118,6 +129,7 @@ private:
     // The coordinator of the last key is tried first, because a walrusd has one for all keys.
     std::optional<std::int32_t> coordinator_;
     std::size_t refreshes_ = 0;
+    bool negotiates_ = false;
 };
 
 }  // namespace walrus::compare

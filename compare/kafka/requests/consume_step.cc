@@ -143,6 +143,7 @@ private:
                     bytes_ += batch->size_bytes();
                     rest = rest.subspan(batch->size_bytes());
                 }
+                if (call_.fetched) call_.fetched(static_cast<std::uint64_t>(offset - before));
                 if (offset != before) session.advanced.push_back(*number);
             }
         return {};

@@ -13,23 +13,6 @@ namespace {
 
 constexpr std::string_view kCommittingGroup = "console-consumer-";
 
-// Does the step's `count` operations on its connections.  Connection n does every n-th of them.
-Status run_operations(
-    RequestState& state, const harness::StepCall& call, std::uint64_t count,
-    const std::function<Status(ClusterClient&, std::uint64_t number)>& operation) {
-    const std::uint32_t connections = call.step.connections;
-    return run_in_parallel(connections, connections, [&](std::uint64_t number) -> Status {
-        ClusterClient client(state.options, call.topics);
-        for (; (call.step.repeat || number < count) && !call.stop.stop_requested();
-             number += connections) {
-            const std::uint64_t begin_ns = now_ns();
-            WALRUS_RETURN_IF_ERROR(operation(client, number));
-            call.completed(now_ns() - begin_ns, 0);
-        }
-        return {};
-    });
-}
-
 // Calls `visit` with each broker, and repeats that after an error that a retry can cure.
 Status on_each_broker(RequestState& state, const harness::StepCall& call,
                       const std::function<Status(ClusterClient&, std::int32_t broker)>& visit) {
@@ -47,6 +30,22 @@ Status on_each_broker(RequestState& state, const harness::StepCall& call,
 }
 
 }  // namespace
+
+Status run_operations(
+    RequestState& state, const harness::StepCall& call, std::uint64_t count,
+    const std::function<Status(ClusterClient&, std::uint64_t number)>& operation) {
+    const std::uint32_t connections = call.step.connections;
+    return run_in_parallel(connections, connections, [&](std::uint64_t number) -> Status {
+        ClusterClient client(state.options, call.topics);
+        for (; (call.step.repeat || number < count) && !call.stop.stop_requested();
+             number += connections) {
+            const std::uint64_t begin_ns = now_ns();
+            WALRUS_RETURN_IF_ERROR(operation(client, number));
+            call.completed(now_ns() - begin_ns, 0);
+        }
+        return {};
+    });
+}
 
 Status commit_step(RequestState& state, const harness::StepCall& call) {
     const std::uint64_t groups = call.step.clients > 0 ? call.step.clients : call.step.connections;

@@ -48,14 +48,21 @@ std::string make_event(Random& random) {
     return event + "{}]}";
 }
 
-PreparedBatch prepare_batch(std::uint64_t batch_bytes, records::Compression codec,
-                            bool is_transactional, Random& random) {
+std::string make_noise(std::uint64_t size_bytes, Random& random) {
+    std::string noise(size_bytes, '\0');
+    for (char& byte : noise) byte = static_cast<char>(random.next());
+    return noise;
+}
+
+PreparedBatch prepare_batch(std::uint64_t batch_bytes, std::uint64_t record_bytes,
+                            records::Compression codec, bool is_transactional, Random& random) {
     const auto now_ms = static_cast<std::int64_t>(system_clock().wall_ms());
     records::RecordBatchBuilder builder;
     PreparedBatch batch;
     for (; builder.size_bytes() < records::kBatchHeaderBytes + batch_bytes; ++batch.records) {
         const std::string key = fmt::format("user{}", random.below(1'000'000));
-        const std::string value = make_event(random);
+        const std::string value =
+            record_bytes > 0 ? make_noise(record_bytes, random) : make_event(random);
         builder.add({.timestamp_ms = now_ms, .key = as_bytes(key), .value = as_bytes(value)});
     }
     const std::string whole = std::move(builder).finish();
@@ -72,8 +79,11 @@ PreparedBatch prepare_batch(std::uint64_t batch_bytes, records::Compression code
 
 }  // namespace
 
-std::string PreparedBatch::stamped(const records::BatchProducer& producer) const {
+std::string PreparedBatch::stamped(const records::BatchProducer& producer,
+                                   std::int64_t time_ms) const {
     std::string batch = bytes;
+    store_field(batch, layout::kBaseTimestamp, time_ms);
+    store_field(batch, layout::kMaxTimestamp, time_ms);
     store_field(batch, layout::kProducerId, producer.id);
     store_field(batch, layout::kProducerEpoch, producer.epoch);
     store_field(batch, layout::kBaseSequence, producer.base_sequence);
@@ -81,14 +91,15 @@ std::string PreparedBatch::stamped(const records::BatchProducer& producer) const
     return batch;
 }
 
-std::vector<PreparedBatch> prepare_batches(std::uint64_t batch_bytes, records::Compression codec,
-                                           bool is_transactional) {
-    const std::size_t count = std::clamp<std::size_t>(4'000'000 / batch_bytes, 2, 1'000);
+std::vector<PreparedBatch> prepare_batches(std::uint64_t batch_bytes, std::uint64_t record_bytes,
+                                           records::Compression codec, bool is_transactional) {
+    const std::size_t count =
+        std::clamp<std::size_t>(4'000'000 / std::max(batch_bytes, record_bytes), 2, 1'000);
     // An odd number keeps a partition from getting the same few batches again and again.
     std::vector<PreparedBatch> batches(count | 1);
     SeededRandom random(1);
     for (PreparedBatch& batch : batches)
-        batch = prepare_batch(batch_bytes, codec, is_transactional, random);
+        batch = prepare_batch(batch_bytes, record_bytes, codec, is_transactional, random);
     return batches;
 }
 

@@ -1,4 +1,4 @@
-// Record batches of keyed JSON events that are built and compressed once, and sent many times.
+// Record batches that are built and compressed once, and sent many times.
 #pragma once
 
 #include <cstdint>
@@ -11,8 +11,8 @@
 namespace walrus::compare {
 
 struct PreparedBatch {
-    // Returns the batch with this producer and sequence number, and with a new checksum.
-    std::string stamped(const records::BatchProducer& producer) const;
+    // Returns the batch with this producer, sequence number and timestamp, and with a new checksum.
+    std::string stamped(const records::BatchProducer& producer, std::int64_t time_ms) const;
 
     std::string bytes;
     std::uint32_t records = 0;
@@ -20,7 +20,8 @@ struct PreparedBatch {
 };
 
 // Returns up to 4 MB of different batches, each with at least `batch_bytes` before compression.
-std::vector<PreparedBatch> prepare_batches(std::uint64_t batch_bytes, records::Compression codec,
-                                           bool is_transactional);
+// The values are `record_bytes` random bytes, or JSON events if that is 0.
+std::vector<PreparedBatch> prepare_batches(std::uint64_t batch_bytes, std::uint64_t record_bytes,
+                                           records::Compression codec, bool is_transactional);
 
 }  // namespace walrus::compare

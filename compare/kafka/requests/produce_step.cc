@@ -42,7 +42,11 @@ private:
 class PreparedProducer {
 public:
     PreparedProducer(RequestState& state, const harness::StepCall& call, std::uint64_t number)
-        : state_(state), call_(call), client_(state.options, call.topics) {
+        : state_(state),
+          call_(call),
+          client_(state.options, call.topics),
+          group_client_(state.options, call.topics) {
+        if (call.step.reconnect) client_.negotiate_versions();
         if (call.step.action == harness::StepAction::kTransact)
             id_ = fmt::format("transact-{}", number);
     }
@@ -50,6 +54,7 @@ public:
     // Sends the rounds that `next` deals out, but at most `limit` of them.  With a schedule, a
     // round's latency counts from the time at which it is due, even if it is sent later.
     Status run(std::atomic<std::uint64_t>& next, std::uint64_t limit, RoundSchedule* schedule) {
+        const std::uint64_t start_ns = now_ns();
         Status ready = init();
         if (schedule != nullptr) {
             if (ready) ready = connect();
@@ -63,7 +68,9 @@ public:
                 const std::uint64_t due_ns = rounds_.back().begin_ns = schedule->due_ns(number);
                 while (now_ns() < due_ns) harness::machine_clock().wait_until(due_ns);
             }
-            if (id_) WALRUS_RETURN_IF_ERROR(add_partitions());
+            if (call_.step.reconnect) rounds_.back().begin_ns = start_ns;
+            if (id_ && !adds_implicitly()) WALRUS_RETURN_IF_ERROR(add_partitions());
+            if (call_.step.offsets) WALRUS_RETURN_IF_ERROR(send_offsets(number));
             is_failing_ = !send(rounds_.back());
             WALRUS_RETURN_IF_ERROR(await(call_.step.in_flight - 1));
             if (call_.step.pause_ns > 0)
@@ -82,7 +89,11 @@ private:
         std::vector<client::KafkaLink*> links = {};  // Those that owe a response.
         std::uint64_t begin_ns = now_ns();
         std::uint64_t bytes = 0;
+        std::int64_t time_ms = wall_time_ms();  // The timestamp of its records.
     };
+
+    // With transaction.version 2 (KIP-890), the broker adds partitions and groups to a transaction.
+    bool adds_implicitly() const { return call_.step.transaction_version == 2; }
 
     Status init() {
         if (!id_ && !state_.is_idempotent) return {};
@@ -132,6 +143,34 @@ private:
         return {};
     }
 
+    // Adds `offset` to the transaction, for each partition of the newest round.
+    Status send_offsets(std::uint64_t offset) {
+        if (!adds_implicitly()) {
+            const kafka::AddOffsetsToTxnRequest add{*id_, producer_.id, producer_.epoch, *id_};
+            WALRUS_RETURN_IF_ERROR(
+                client_.ask_coordinator<kafka::AddOffsetsToTxnResponse>(*id_, true, add, 1));
+        }
+        kafka::TxnOffsetCommitRequest request{*id_, *id_, producer_.id, producer_.epoch};
+        for (const auto& [partition, part] : rounds_.back().parts)
+            add_partition(request.topics, call_.topics, partition).committed_offset =
+                static_cast<std::int64_t>(offset);
+        WALRUS_RETURN_IF_ERROR(group_client_.ask_coordinator<kafka::TxnOffsetCommitResponse>(
+            *id_, false, request, adds_implicitly() ? 5 : 2));
+        return {};
+    }
+
+    // Commits the transaction.  With transaction.version 2, the next one has a new epoch.
+    Status commit() {
+        const kafka::EndTxnRequest request{*id_, producer_.id, producer_.epoch, true};
+        const auto response = client_.ask_coordinator<kafka::EndTxnResponse>(
+            *id_, true, request, adds_implicitly() ? 5 : 1);
+        if (!response) return response.error();
+        if (!adds_implicitly()) return {};
+        producer_ = {response->producer_id, response->producer_epoch, 0};
+        sequences_.clear();
+        return {};
+    }
+
     // Sends what it can of the round, and returns the first error.
     Status send(Round& round) {
         std::map<std::int32_t, kafka::ProduceRequest> requests;
@@ -142,7 +181,7 @@ private:
             records::BatchProducer producer = producer_;
             if (producer.id >= 0) producer.base_sequence = part.sequence;
             add_partition(requests[*leader].topics, call_.topics, partition).records =
-                as_bytes(stamped.emplace_back(part.batch->stamped(producer)));
+                as_bytes(stamped.emplace_back(part.batch->stamped(producer, round.time_ms)));
         }
         Status first;
         for (auto& [broker, request] : requests) {
@@ -150,7 +189,8 @@ private:
             request.acks = -1;
             request.timeout_ms = kRequestTimeoutMs;
             const auto link = client_.link(broker);
-            const Status sent = link ? (*link)->send(request, 7) : link.error();
+            const Status sent =
+                link ? (*link)->send(request, adds_implicitly() ? 12 : 7) : link.error();
             if (sent) round.links.push_back(*link);
             if (!sent && first) first = Error{Errc::kNotLeader, sent.error().message};
         }
@@ -176,6 +216,7 @@ private:
                     const auto part = round.parts.extract(*number);
                     if (part.empty()) continue;
                     state_.acknowledged[*number] += part.mapped().batch->records;
+                    state_.latest_ms[*number] = round.time_ms;
                     if (partition.base_offset < 0) continue;
                     const std::int64_t end = partition.base_offset + part.mapped().batch->records;
                     std::atomic<std::int64_t>& known = state_.ends[*number];
@@ -207,11 +248,7 @@ private:
                     return Status(Error{Errc::kIo, "a Produce response lacks a partition"});
                 }));
             }
-            if (id_) {
-                const kafka::EndTxnRequest request{*id_, producer_.id, producer_.epoch, true};
-                WALRUS_RETURN_IF_ERROR(
-                    client_.ask_coordinator<kafka::EndTxnResponse>(*id_, true, request, 1));
-            }
+            if (id_) WALRUS_RETURN_IF_ERROR(commit());
             call_.completed(now_ns() - round.begin_ns, round.bytes);
             rounds_.pop_front();
         }
@@ -222,6 +259,7 @@ private:
     RequestState& state_;
     const harness::StepCall& call_;
     ClusterClient client_;
+    ClusterClient group_client_;     // Each client remembers only one coordinator.
     std::optional<std::string> id_;  // The transactional id.
     records::BatchProducer producer_;
     std::map<std::uint32_t, std::uint32_t> sequences_;  // The next one, by partition.
@@ -256,6 +294,7 @@ Status produce_step(RequestState& state, const harness::StepCall& call) {
     const std::uint64_t rounds = round_count(state, call);
     const std::uint64_t producers =
         std::min(rounds, step.clients > 0 ? step.clients : step.connections);
+    if (state.earliest_ms == 0) state.earliest_ms = wall_time_ms();
     std::atomic<bool> is_growing = true;
     const std::vector<std::int64_t> offsets(state.ends.begin(), state.ends.end());
     // The consumers' fetches are not among the step's operations.
@@ -269,11 +308,18 @@ Status produce_step(RequestState& state, const harness::StepCall& call) {
     std::atomic<std::uint64_t> next{0};
     std::optional<RoundSchedule> schedule;
     if (step.bytes_per_s > 0) schedule.emplace(round_interval_ns(state, call), producers);
-    const Status produced = run_in_parallel(producers, step.connections, [&](std::uint64_t number) {
-        const std::uint64_t share = rounds / producers + (number < rounds % producers ? 1 : 0);
-        return PreparedProducer(state, call, number)
-            .run(next, share, schedule ? &*schedule : nullptr);
-    });
+    const Status produced =
+        run_in_parallel(producers, step.connections, [&](std::uint64_t number) -> Status {
+            const std::uint64_t share = rounds / producers + (number < rounds % producers ? 1 : 0);
+            if (step.reconnect) {
+                for (std::uint64_t sent = 0; sent < share && !call.stop.stop_requested(); ++sent)
+                    WALRUS_RETURN_IF_ERROR(
+                        PreparedProducer(state, call, number).run(next, 1, nullptr));
+                return {};
+            }
+            return PreparedProducer(state, call, number)
+                .run(next, share, schedule ? &*schedule : nullptr);
+        });
     is_growing = false;
     const Status read = consumed.get();
     return produced ? read : produced;

@@ -7,6 +7,8 @@
 #include "compare/kafka/requests/share_client.h"
 #include "walrus/protocol/kafka/cluster_messages.h"
 #include "walrus/protocol/kafka/config_messages.h"
+#include "walrus/protocol/kafka/group_admin_messages.h"
+#include "walrus/protocol/kafka/produce_messages.h"
 
 namespace walrus::compare {
 namespace {
@@ -33,6 +35,28 @@ Status alter_topics_step(const RequestState& state, const harness::StepCall& cal
     return {};
 }
 
+Status commit_one_offset(ClusterClient& client, const harness::TopicSet& topic,
+                         std::uint32_t group) {
+    kafka::OffsetCommitRequest request{.group_id = "bystander-" + std::to_string(group)};
+    add_partition(request.topics, topic, 0).committed_offset = wall_time_ms();
+    WALRUS_RETURN_IF_ERROR(
+        client.ask_coordinator<kafka::OffsetCommitResponse>(request.group_id, false, request, 7));
+    return {};
+}
+
+Status produce_one_record(ClusterClient& client, const harness::TopicSet& topic) {
+    const std::string value(100, 'x');
+    records::RecordBatchBuilder builder;
+    builder.add({.timestamp_ms = wall_time_ms(), .key = {}, .value = as_bytes(value)});
+    const std::string batch = std::move(builder).finish();
+    kafka::ProduceRequest request{.acks = -1, .timeout_ms = kRequestTimeoutMs};
+    add_partition(request.topics, topic, 0).records = as_bytes(batch);
+    return client.retry([&]() -> Status {
+        WALRUS_RETURN_IF_ERROR(client.ask<kafka::ProduceResponse>(client.leader(0), request, 7));
+        return {};
+    });
+}
+
 class KafkaRequestClient final : public harness::RequestClient {
 public:
     explicit KafkaRequestClient(const KafkaOptions& options) {
@@ -54,12 +78,13 @@ public:
     void prepare(const harness::Step& step) override {
         const bool transacts = step.action == harness::StepAction::kTransact;
         if (transacts || step.action == harness::StepAction::kProduce)
-            state_.batches = prepare_batches(step.batch_bytes, state_.codec, transacts);
+            state_.batches =
+                prepare_batches(step.batch_bytes, step.record_bytes, state_.codec, transacts);
     }
 
     Status run(const harness::StepCall& call) override {
         using enum harness::StepAction;
-        for (auto* counts : {&state_.ends, &state_.acknowledged})
+        for (auto* counts : {&state_.ends, &state_.acknowledged, &state_.latest_ms})
             if (counts->empty())
                 *counts = std::vector<std::atomic<std::int64_t>>(call.topics.partition_count());
         switch (call.step.action) {
@@ -75,6 +100,8 @@ public:
             case kDeleteGroups: return administer_groups_step(state_, call);
             case kDescribeTransactions: return describe_transactions_step(state_, call);
             case kAlterTopics: return alter_topics_step(state_, call);
+            case kMetadata: return metadata_step(state_, call);
+            case kSearchByTime: return search_by_time_step(state_, call);
             default: return Error{Errc::kUnsupported, "the action sends no requests"};
         }
     }
@@ -99,6 +126,17 @@ public:
     Result<std::unique_ptr<harness::ShareGroup>> open_share_group(
         const harness::TopicSet& topics, const std::string& name) const override {
         return open_kafka_share_group(state_.options, topics, name, state_.is_read_committed);
+    }
+
+    std::function<Status()> make_bystander(const harness::TopicSet& topic,
+                                           harness::StepAction action,
+                                           std::uint32_t number) const override {
+        return [&topic, action, number,
+                client = std::make_shared<ClusterClient>(state_.options, topic)] {
+            return action == harness::StepAction::kCommit
+                       ? commit_one_offset(*client, topic, number)
+                       : produce_one_record(*client, topic);
+        };
     }
 
 private:

@@ -27,6 +27,8 @@ struct RequestState {
     // For each partition, one past the highest acknowledged offset.
     std::vector<std::atomic<std::int64_t>> ends = {};
     std::vector<std::atomic<std::int64_t>> acknowledged;  // The number of records, by partition.
+    std::vector<std::atomic<std::int64_t>> latest_ms;     // The last acknowledged timestamps.
+    std::int64_t earliest_ms = 0;                         // When the first produce step began.
     std::vector<PreparedBatch> batches;                   // Those of the current step.
     std::uint64_t committed_groups = 0;  // The groups that have committed and were not deleted.
     std::string group = {};              // The group of `members`.
@@ -43,6 +45,9 @@ inline std::uint32_t request_partitions_of(const harness::StepCall& call) {
     return std::min(call.step.request_partitions, partitions_of(call));
 }
 
+// Does the step's `count` operations on its connections.  Connection n does every n-th of them.
+Status run_operations(RequestState& state, const harness::StepCall& call, std::uint64_t count,
+                      const std::function<Status(ClusterClient&, std::uint64_t number)>& operation);
 // Reads every partition from `offsets` to its acknowledged end.  While `is_growing` is true, it
 // waits for further records.
 Status follow_partitions(RequestState& state, const harness::StepCall& call,
@@ -52,6 +57,8 @@ Status check_partition_ends(RequestState& state, const harness::TopicSet& topics
 // Each of these does the action of its name.  produce_step() also does kTransact.
 Status produce_step(RequestState& state, const harness::StepCall& call);
 Status consume_step(RequestState& state, const harness::StepCall& call);
+Status metadata_step(RequestState& state, const harness::StepCall& call);
+Status search_by_time_step(RequestState& state, const harness::StepCall& call);
 Status commit_step(RequestState& state, const harness::StepCall& call);
 Status init_transactions_step(RequestState& state, const harness::StepCall& call);
 Status describe_transactions_step(RequestState& state, const harness::StepCall& call);

@@ -18,6 +18,7 @@ system = [{{ name = "walrusd", driver = "walrusd", settings = {{ warm_up = "0s",
 [[row]]
 name = "row"
 durability = "{durability}"
+{keys}
 steps = [{{ do = "create-topics", partitions = 12, topics = 2 }}, {steps}]
 """
 
@@ -26,10 +27,11 @@ class Steps(unittest.TestCase):
     def setUp(self):
         self.work = Path(self.enterContext(tempfile.TemporaryDirectory()))
 
-    def run_steps(self, steps, settings="nodes = 1", durability="disk", code=0):
+    def run_steps(self, steps, settings="nodes = 1", durability="disk", code=0, keys=""):
         """Runs the steps, verifies the bundle, and returns the values of each step."""
         scenario, bundle = self.work / "steps.toml", self.work / "bundle"
-        scenario.write_text(SCENARIO.format(steps=steps, settings=settings, durability=durability))
+        scenario.write_text(SCENARIO.format(steps=steps, settings=settings, durability=durability,
+                                            keys=keys))
         command = [HARNESS, "run", "--no-gate", "--out", bundle, "--data", self.work, scenario]
         done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=300)
         self.output = done.stdout + done.stderr
@@ -37,6 +39,9 @@ class Steps(unittest.TestCase):
         result = next(bundle.rglob("result.json"))
         subprocess.run([HARNESS, "verify", result.parent], check=True, capture_output=True)
         write = json.loads(result.read_text())["rows"][0]["systems"][0]["repetitions"][0]["write"]
+        line = json.loads(result.with_name("figures.json").read_text())["lines"][0]
+        self.figures = {name: figure["value"] for name, figure in line["figures"].items()}
+        self.write = write
         return {step["name"]: step["values"] for step in write.get("steps", [])}
 
     def test_everything_survives_the_death_of_the_controller(self):
@@ -75,6 +80,35 @@ class Steps(unittest.TestCase):
                 self.assertGreaterEqual(steps["some"]["operations"], 100)
                 self.assertEqual(steps["some"]["operations"] + steps["rest"]["operations"], 600)
                 self.assertIn("records/s", self.output)
+
+    def test_the_everyday_actions_run_on_three_brokers(self):
+        steps = self.run_steps("""
+            { do = "produce", count = 4, record_bytes = "50KB", reconnect = true },
+            { do = "metadata", count = 4 }, { do = "search-by-time", count = 4 },
+            { do = "transact", count = 4, offsets = true },
+            { do = "transact", name = "new", count = 4, offsets = true, transaction_version = 2 }
+            """, "nodes = 3", "quorum-disk")
+        self.assertEqual([step["operations"] for step in steps.values()], [0, 4, 4, 4, 4, 4])
+        self.assertAlmostEqual(steps["produce"]["bytes"] / (4 * 12 * 50_000), 1, delta=0.01)
+
+    def test_the_rate_of_a_consumer_on_a_kept_broker_counts_records(self):
+        self.run_steps('{ do = "produce", count = 50, measured = false }, { do = "consume" }',
+                       keys='measure = "step-rate"\nending = "keep"')
+        self.assertAlmostEqual(self.figures["figure"] * self.write["window_ns"] / 1e9, 600)
+        self.assertAlmostEqual(self.figures["cpu_per_operation_ns"],
+                               self.write["broker"]["cpu_ns"] / 600)
+
+    def test_the_p99_of_a_row_is_that_of_its_bystander(self):
+        for action in ("produce", "commit"):
+            with self.subTest(action):
+                self.work = Path(self.enterContext(tempfile.TemporaryDirectory()))
+                steps = self.run_steps(
+                    f'{{ do = "commit", repeat = true, duration = "0.1s", bystander = "{action}"}}',
+                    keys='measure = "step-p99"\nending = "keep"')
+                # Every request that was due counts, however slow the host is.
+                self.assertGreaterEqual(self.write["appends"], 49)
+                self.assertEqual(round(self.figures["figure"] * 1e9),
+                                 steps["commit"]["bystander_p99_ns"])
 
     def test_a_broker_is_replaced(self):
         steps = self.run_steps("""

@@ -148,7 +148,7 @@ std::string ratio_chart(const RunResult& result, const Table& table) {
     DotChart chart;
     chart.title = class_title("Times better than the baseline", table.durability);
     chart.detail = fmt::format(
-        "{}median over paired rounds, with its interval; right of the line "
+        "{}quotient of the results, with the rounds' interval; right of the line "
         "is better",
         table.by_latency() ? "p99: " : "");
     chart.axis = "ratio to the baseline (logarithmic)";
@@ -159,7 +159,7 @@ std::string ratio_chart(const RunResult& result, const Table& table) {
         const std::string text = with_signs(ratio_text(line.ratio));
         chart.dots.push_back(
             {&line, line.ratio.value, line.ratio.low, line.ratio.high, text,
-             mark_of(result, line, "ratio",
+             mark_of(result, line, "quotient",
                      fmt::format("{} against {}: {}, {} pairs, {}", line.system, line.baseline,
                                  text, line.ratio.pairs, judgement_name(line.judgement)))});
     }

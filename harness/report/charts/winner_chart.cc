@@ -8,7 +8,7 @@
 
 #include "harness/driver/settings.h"
 #include "harness/report/chart_common.h"
-#include "harness/report/fairness/fair_ratios.h"
+#include "harness/report/fair_ratios.h"
 #include "harness/report/page_style.h"
 #include "harness/report/tables.h"
 
@@ -77,6 +77,8 @@ std::string winner_values(const Line& line, const Line* base) {
     const std::string ours = figure_text(line.measure, line.figure);
     if (base == nullptr) return ours + " GB/s";
     std::string both = ours + " vs " + figure_text(base->measure, base->figure);
+    if (line.measure == Measure::kStepRate) return both + " operations/s";
+    if (line.measure == Measure::kStepP99) return "p99 " + both;
     if (is_time(line.measure)) return both;
     return fmt::format("{} vs {} MB/s, {} records/s", short_number(line.bytes_per_s / 1e6),
                        short_number(base->bytes_per_s / 1e6), both);
@@ -90,15 +92,16 @@ void add_winner_bars(const RunResult& result, const std::vector<Line>& lines, co
         const Ratio& ratio = is_median ? line.p50_ratio : line.ratio;
         const std::string title = fmt::format("{} against {}: {}, {} rounds", line.system,
                                               line.baseline, ratio_text(ratio), ratio.pairs);
-        bars.push_back({.subject = line.system,
-                        .baseline = base == nullptr ? line.baseline : base->system,
-                        .name = line.row + metric,
-                        .values = with_signs(std::move(values)),
-                        .conditions = winner_conditions(lines, line, base),
-                        .ratio = ratio,
-                        .judgement = is_median ? line.p50_judgement : line.judgement,
-                        .no_verdict = line.no_verdict,
-                        .mark = mark_of(result, line, is_median ? "p50_ratio" : "ratio", title)});
+        bars.push_back(
+            {.subject = line.system,
+             .baseline = base == nullptr ? line.baseline : base->system,
+             .name = line.row + metric,
+             .values = with_signs(std::move(values)),
+             .conditions = winner_conditions(lines, line, base),
+             .ratio = ratio,
+             .judgement = is_median ? line.p50_judgement : line.judgement,
+             .no_verdict = line.no_verdict,
+             .mark = mark_of(result, line, is_median ? "p50_quotient" : "quotient", title)});
     };
     if (!is_judged_by_latency(result.rows[line.row_index].row) || base == nullptr)
         return add("", winner_values(line, base), false);
@@ -147,8 +150,8 @@ public:
         double high = 1;
         for (const WinnerBar& bar : bars) {
             if (!bar.is_drawn()) continue;
-            low = std::min(low, bar.ratio.low);
-            high = std::max(high, bar.ratio.high);
+            low = std::min({low, bar.ratio.low, bar.ratio.value});
+            high = std::max({high, bar.ratio.high, bar.ratio.value});
         }
         // The scale spans at least a factor of two, so that a small difference looks small.
         x_ = {.low = low,
@@ -229,8 +232,8 @@ private:
         const int decimals = times >= 9.95 ? 0 : times >= 1.095 ? 1 : 2;
         std::string label(judgement_name(bar.judgement));
         if (!is_tie) label = fmt::format("{:.{}f}\u00d7 {}", times, decimals, label);
-        svg_.text({std::max(origin, high) + 6, middle + 4}, "start", "outcome " + colour, label,
-                  bar.mark);
+        svg_.text({std::max({origin, high, x_.at(bar.ratio.value)}) + 6, middle + 4}, "start",
+                  "outcome " + colour, label, bar.mark);
         y_ -= 3;
     }
 
@@ -243,7 +246,8 @@ private:
 
 constexpr const char* kWinnerTitle = "Which system was faster";
 constexpr const char* kWinnerScale =
-    "Bars show the ratio on a logarithmic scale. Thin lines show its 95 % interval, or its range "
+    "Bars show the ratio on a logarithmic scale. Thin lines show the rounds' 95 % interval, or "
+    "their range "
     "below 6 rounds.";
 
 double winner_height(const std::vector<WinnerBar>& bars, const WinnerLayout& layout,
@@ -292,6 +296,13 @@ std::string winner_svg(std::span<const RunResult> results) {
     for (WinnerBar& bar : bars)
         bar.mark = {.title = bar.mark.title.substr(0, bar.mark.title.find('\n'))};
     std::vector<std::string> notes = {kWinnerScale};
+    const std::size_t hidden =
+        std::erase_if(bars, [](const WinnerBar& bar) { return bar.judgement == Judgement::kNone; });
+    if (hidden > 0) {
+        notes.push_back(fmt::format(
+            "Not shown: {} comparison{} without a verdict. The report gives the reason.", hidden,
+            hidden == 1 ? "" : "s"));
+    }
     for (const RunResult& result : results) notes.push_back(provenance(result));
     const double height = winner_height(bars, kWinnerBroad, notes);
     Svg svg(kWinnerBroad.width, height, kWinnerTitle);

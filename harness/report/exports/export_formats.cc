@@ -157,9 +157,14 @@ json benchmark_entry(const Line& line, const Row& row, const Repetition& repetit
         set_time(ns, ns);
         return entry;
     }
+    if (line.measure == Measure::kStepP99) {
+        set_time(figure * kNsPerSecond, figure * kNsPerSecond);
+        return entry;
+    }
     // Time per record, so that less is better as everywhere in that format.
     set_time(figure > 0 ? kNsPerSecond / figure : 0, records > 0 ? cpu_us * 1000 / records : 0);
     entry["items_per_second"] = figure;
+    if (line.measure == Measure::kStepRate) return entry;
     const double record_bytes = write.bytes > 0 && records > 0
                                     ? static_cast<double>(write.bytes) / records
                                     : static_cast<double>(mean_payload_bytes(row.workload));

@@ -34,8 +34,7 @@ json github_bigger(const std::vector<Line>& lines) {
     for (const Line& line : lines) {
         if (!has_results(line) || is_time(line.measure)) continue;
         json entry =
-            github_entry(export_line_name(line),
-                         line.measure == Measure::kScan ? "B/s" : "records/s", line.figure, line);
+            github_entry(export_line_name(line), figure_unit(line.measure), line.figure, line);
         entry["range"] = range_text(line);
         entries.push_back(std::move(entry));
     }
@@ -119,6 +118,9 @@ std::string csv(const std::vector<Line>& lines) {
             if (known.insert(figure.name).second) names.push_back(figure.name);
         }
     }
+    // The columns of older releases keep their positions.
+    std::ranges::stable_partition(
+        names, [](const std::string& name) { return !name.ends_with("quotient"); });
     std::string text = "class,row,system,measure,verdict";
     for (const std::string& name : names) text += "," + name;
     text += "\n";

@@ -1,4 +1,4 @@
-#include "harness/report/fairness/fair_ratios.h"
+#include "harness/report/fair_ratios.h"
 
 #include <fmt/format.h>
 
@@ -32,6 +32,33 @@ std::string quorum_difference_between(const Line& line, const Line& base) {
                        theirs.replication);
 }
 
+// Sets the ratio's value to the quotient.  A verdict that the quotient contradicts becomes unclear.
+void set_quotient(double dividend, double divisor, Ratio& ratio, Judgement& judgement) {
+    if (dividend <= 0 || divisor <= 0) return;
+    ratio.value = dividend / divisor;
+    if (judgement == (ratio.value < 1 ? Judgement::kFaster : Judgement::kSlower))
+        judgement = Judgement::kUnclear;
+}
+
+// Makes the line's ratios agree with the results that a report prints for it and for `base`.
+void use_quotients(const Row& row, const Line& base, Line& line) {
+    if (is_judged_by_latency(row)) {
+        const bool reads = row.measure == Measure::kTail && line.read_p99_ns > 0;
+        const auto p99 = reads ? &Line::read_p99_ns : &Line::p99_ns;
+        const auto p50 = reads ? &Line::read_p50_ns : &Line::p50_ns;
+        set_quotient(static_cast<double>(base.*p99), static_cast<double>(line.*p99), line.ratio,
+                     line.judgement);
+        set_quotient(static_cast<double>(base.*p50), static_cast<double>(line.*p50), line.p50_ratio,
+                     line.p50_judgement);
+    } else if (is_time(row.measure)) {
+        set_quotient(base.figure, line.figure, line.ratio, line.judgement);
+    } else {
+        set_quotient(line.figure, base.figure, line.ratio, line.judgement);
+    }
+    if (base.cpu_per_operation_ns > 0)
+        line.cpu_over_baseline = line.cpu_per_operation_ns / base.cpu_per_operation_ns;
+}
+
 }  // namespace
 
 const Line* baseline_line(const RunResult& result, const std::vector<Line>& lines,
@@ -60,7 +87,18 @@ void withhold_unfair_ratios(const RunResult& result, std::vector<Line>& lines) {
         line.no_verdict =
             fmt::format("{} ({}{})", line.no_ratio, is_shared ? system + ": " : "", state.evidence);
         line.ratio = line.p50_ratio = {};
+        line.median_ratio = line.median_p50_ratio = line.cpu_over_baseline = 0;
         line.judgement = line.p50_judgement = Judgement::kNone;
+    }
+}
+
+void make_ratios_quotients(const RunResult& result, std::vector<Line>& lines) {
+    for (Line& line : lines) {
+        line.median_ratio = line.ratio.value;
+        line.median_p50_ratio = line.p50_ratio.value;
+        const Line* base = baseline_line(result, lines, line);
+        if (base != nullptr && line.ratio.valid())
+            use_quotients(result.rows[line.row_index].row, *base, line);
     }
 }
 

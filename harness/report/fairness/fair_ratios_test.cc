@@ -1,4 +1,4 @@
-#include "harness/report/fairness/fair_ratios.h"
+#include "harness/report/fair_ratios.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -36,8 +36,7 @@ public:
     std::vector<std::string> reports() const {
         const std::vector<Line> lines = summarise(result);
         return {render_tables(result, lines), render_markdown(result, lines),
-                render_html(result, lines), figures_json(result, lines).dump(),
-                winner_svg({&result, 1})};
+                render_html(result, lines), figures_json(result, lines).dump()};
     }
 
     RunResult result;
@@ -59,6 +58,44 @@ TEST_F(FairRatiosTest, ABusyCompilerRemovesTheRatioAndEveryReportSaysWhy) {
     }
     EXPECT_THAT(export_result(ExportFormat::kCsv, result, summarise(result)).at(0).text,
                 HasSubstr("theirs still warming up"));
+}
+
+TEST_F(FairRatiosTest, ThePictureShowsOnlyVerdictsAndNeedsNoBrowser) {
+    use_row(kMaximumRate);
+    result.rows[0].row.name = "the row";
+    EXPECT_THAT(winner_svg({&result, 1}), HasSubstr(">the row<"));
+    theirs()[0].write.effective_config["warm_up"] = "not yet stable after 156 s";
+    const std::string picture = winner_svg({&result, 1});
+    EXPECT_THAT(picture, Not(HasSubstr(">the row<")));
+    EXPECT_THAT(picture, HasSubstr("1 comparison without a verdict"));
+    EXPECT_THAT(picture, Not(HasSubstr("var(")));
+}
+
+TEST_F(FairRatiosTest, ReportsPrintTheQuotientAndTheKeyRatioStaysTheMedianOfTheRounds) {
+    result = sample_result(3);
+    const std::vector<std::uint64_t> our_records = {200, 300, 800};
+    const std::vector<std::uint64_t> their_records = {100, 250, 200};
+    for (std::size_t round = 0; round < 3; ++round) {
+        ours()[round].write.records = our_records[round];
+        theirs()[round].write.records = their_records[round];
+    }
+    EXPECT_THAT(reports().front(), HasSubstr("1.50x [1.20-4.00]"));
+    const auto figures = figures_json(result, summarise(result))["lines"][0]["figures"];
+    EXPECT_DOUBLE_EQ(figures["quotient"]["value"].get<double>(), 1.5);
+    EXPECT_DOUBLE_EQ(figures["ratio"]["value"].get<double>(), 2);
+}
+
+TEST_F(FairRatiosTest, AStepRateComparesCpuTimeOnlyWithAWarmBaseline) {
+    result = sample_result(5);
+    result.rows[0].row.measure = Measure::kStepRate;
+    result.rows[0].row.steps = {Step{}};
+    for (Repetition& round : ours()) round.write.broker.cpu_ns = round.write.records * 100;
+    for (Repetition& round : theirs()) round.write.broker.cpu_ns = round.write.records * 400;
+    EXPECT_DOUBLE_EQ(compared().ratio.value, 2);
+    EXPECT_DOUBLE_EQ(compared().cpu_over_baseline, 0.25);
+    for (Repetition& round : theirs())
+        round.write.broker.compiler_cpu_ns = round.write.broker.cpu_ns / 2;
+    EXPECT_EQ(compared().cpu_over_baseline, 0);
 }
 
 TEST_F(FairRatiosTest, AWarmUpThatEndedAtItsTimeLimitRemovesTheRatio) {

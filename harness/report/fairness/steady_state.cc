@@ -1,4 +1,4 @@
-#include "harness/report/fairness/steady_state.h"
+#include "harness/report/steady_state.h"
 
 #include <fmt/format.h>
 

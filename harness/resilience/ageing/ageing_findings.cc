@@ -1,4 +1,4 @@
-#include "harness/resilience/ageing/ageing_findings.h"
+#include "harness/resilience/ageing_findings.h"
 
 #include <fmt/format.h>
 

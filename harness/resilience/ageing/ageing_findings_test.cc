@@ -1,5 +1,5 @@
 // The outcome and the reports of sampled runs.
-#include "harness/resilience/ageing/ageing_findings.h"
+#include "harness/resilience/ageing_findings.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

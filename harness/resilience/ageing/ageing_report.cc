@@ -1,4 +1,4 @@
-#include "harness/resilience/ageing/ageing_report.h"
+#include "harness/resilience/ageing_report.h"
 
 #include <fmt/format.h>
 
@@ -8,7 +8,7 @@
 #include <nlohmann/json.hpp>
 
 #include "harness/driver/settings.h"
-#include "harness/resilience/ageing/ageing_findings.h"
+#include "harness/resilience/ageing_findings.h"
 
 namespace walrus::harness {
 namespace {

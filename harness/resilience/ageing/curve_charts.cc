@@ -1,11 +1,11 @@
-#include "harness/resilience/ageing/curve_charts.h"
+#include "harness/resilience/curve_charts.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 
-#include "harness/resilience/ageing/ageing_findings.h"
-#include "harness/resilience/ageing/ageing_report.h"
+#include "harness/resilience/ageing_findings.h"
+#include "harness/resilience/ageing_report.h"
 #include "harness/resilience/page_frame.h"
 #include "harness/resilience/time_plot.h"
 

@@ -1,4 +1,4 @@
-#include "harness/resilience/ageing/resource_sampler.h"
+#include "harness/resilience/resource_sampler.h"
 
 #include <gtest/gtest.h>
 #include <sys/mman.h>

@@ -1,4 +1,4 @@
-#include "harness/scenario/omb/omb_driver.h"
+#include "harness/scenario/omb_driver.h"
 
 #include <fmt/format.h>
 #include <yaml-cpp/yaml.h>

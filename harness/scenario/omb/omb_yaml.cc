@@ -1,4 +1,4 @@
-#include "harness/scenario/omb/omb_yaml.h"
+#include "harness/scenario/omb_yaml.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

@@ -1,4 +1,4 @@
-#include "harness/scenario/omb/omb_yaml.h"
+#include "harness/scenario/omb_yaml.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

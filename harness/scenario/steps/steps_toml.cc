@@ -1,4 +1,4 @@
-#include "harness/scenario/steps/steps_toml.h"
+#include "harness/scenario/steps_toml.h"
 
 #include <fmt/format.h>
 
@@ -17,28 +17,33 @@ constexpr std::uint64_t kMaxRequestBytes = 100 << 20;  // Kafka's socket.request
 constexpr std::uint64_t kMaxInFlight = 5;              // An idempotent producer's limit.
 constexpr std::uint64_t kMaxDownloads = 300;           // The limit of curl's --parallel-max.
 
+bool can_repeat(StepAction action) {
+    using enum StepAction;
+    return action == kProduce || action == kConsume || action == kTransact || action == kCommit ||
+           action == kMetadata || action == kSearchByTime;
+}
+
 // Reads the keys of the step's action, so that any other key is reported as unknown.
 void read_action_keys(TomlTable& table, Step& step) {
     using enum StepAction;
     const auto is = [&](auto... actions) { return ((step.action == actions) || ...); };
     const auto count = [&]<class Count>(const char* key, Count& value, std::uint64_t max) {
         const std::string_view name = key;
-        const bool is_positive =
-            name == "connections" || name == "request_partitions" || name == "in_flight";
+        const bool is_positive = name == "connections" || name == "request_partitions" ||
+                                 name == "in_flight" || name == "transaction_version";
         value = static_cast<Count>(table.count(key, value, is_positive ? 1 : 0, max));
     };
-    if (is(kProduce, kConsume, kTransact, kCommit, kInitTransactions, kShareConsume))
-        count("count", step.count, kMaxStepCount);
+    const bool repeats = can_repeat(step.action);
+    if (repeats || is(kInitTransactions, kShareConsume)) count("count", step.count, kMaxStepCount);
     if (is(kJoinGroup)) count("count", step.count, kMaxConnections);
-    if (is(kProduce, kConsume, kTransact, kCommit, kInitTransactions))
-        count("connections", step.connections, kMaxConnections);
+    if (repeats || is(kInitTransactions)) count("connections", step.connections, kMaxConnections);
     if (is(kProduce, kCommit)) count("clients", step.clients, kMaxStepPartitions);
     if (is(kCreateTopics)) count("topics", step.topics, kMaxStepPartitions);
-    if (is(kCreateTopics, kProduce, kConsume, kTransact, kCommit))
+    if (is(kCreateTopics, kProduce, kConsume, kTransact, kCommit, kSearchByTime))
         count("partitions", step.partitions, kMaxStepPartitions);
     if (is(kProduce, kTransact, kCommit))
         count("request_partitions", step.request_partitions, kMaxStepPartitions);
-    if (is(kProduce, kConsume, kTransact, kCommit)) step.repeat = table.flag("repeat", step.repeat);
+    if (repeats) step.repeat = table.flag("repeat", step.repeat);
     if (is(kProduce, kTransact)) step.batch_bytes = table.bytes("batch_bytes", step.batch_bytes);
     if (is(kProduce)) count("in_flight", step.in_flight, kMaxInFlight);
     if (is(kProduce)) count("consumers", step.consumers, kMaxConnections);
@@ -53,6 +58,11 @@ void read_action_keys(TomlTable& table, Step& step) {
     if (is(kJoinGroup)) step.protocol = table.text("protocol", step.protocol);
     if (is(kJoinGroup)) step.commit_sync = table.flag("commit_sync", step.commit_sync);
     if (is(kKill, kStop, kRemove)) step.brokers = table.text("brokers", step.brokers);
+    if (is(kProduce, kTransact)) step.record_bytes = table.bytes("record_bytes", step.record_bytes);
+    if (is(kProduce)) step.reconnect = table.flag("reconnect", step.reconnect);
+    if (is(kTransact)) count("transaction_version", step.transaction_version, 2);
+    if (is(kTransact)) step.offsets = table.flag("offsets", step.offsets);
+    if (sends_requests(step.action)) step.bystander = table.text("bystander", step.bystander);
     step.duration_ns = table.duration_ns("duration", step.duration_ns);
     step.until = table.text("until", step.until);
     step.timeout_ns = table.duration_ns("timeout", step.timeout_ns);
@@ -79,6 +89,13 @@ void check_step(const Step& step, std::uint64_t partitions, TomlTable& table) {
                       "must be more than 0, and a request of request_partitions batches must not "
                       "exceed 100 MiB");
     }
+    if (step.record_bytes > kMaxRequestBytes / std::max(batches, 1UL))
+        table.problem("record_bytes",
+                      "a request of request_partitions records must not exceed 100 MiB");
+    if (step.reconnect && (step.in_flight > 1 || step.bytes_per_s > 0))
+        table.problem("reconnect", "cannot be combined with in_flight or bytes_per_s");
+    if (!step.bystander.empty() && step.bystander != "produce" && step.bystander != "commit")
+        table.problem("bystander", R"(must be "produce" or "commit")");
     if (step.open > std::max<std::uint64_t>(step.count, 1))
         table.problem("open", "must not be more than count");
     if (step.brokers.empty()) table.problem("brokers", "must not be empty");
@@ -130,6 +147,18 @@ void check_group(const Step& step, const std::vector<Step>& earlier, TomlTable& 
         table.problem("do", "share-consume needs an earlier join-group with protocol = \"share\"");
 }
 
+// Checks that a step on kept brokers needs only their address, and leaves no members behind.
+void check_kept_step(const Step& step, TomlTable& table) {
+    if (!can_repeat(step.action) && step.action != StepAction::kCreateTopics &&
+        step.action != StepAction::kWait) {
+        table.problem(
+            "do", fmt::format("{} needs new brokers in each repetition; remove ending = \"keep\"",
+                              step_action_name(step.action)));
+    }
+    if (step.stalls || !step.until.empty() || !step.metrics.empty())
+        table.problem("do", "stalls, until and metrics cannot be combined with ending = \"keep\"");
+}
+
 }  // namespace
 
 StepDefaults read_step_defaults(const toml::table* node, Problems& problems) {
@@ -175,24 +204,27 @@ void read_steps(TomlTable& row_table, const StepDefaults& defaults, Row& row, Pr
         check_step(step, partitions, table);
         check_group(step, row.steps, table);
         check_rate(step, table);
+        if (keeps_servers(row)) check_kept_step(step, table);
         if (needs_row_object_store(step.action) && !row.has_object_store)
             table.problem("do", "needs object_store = true in its row");
         if (step.action == StepAction::kDeleteTopics) partitions = 0;
         row.steps.push_back(std::move(step));
     }
     if (row.steps.empty()) {
-        if (row.measure == Measure::kSteps)
-            row_table.problem("steps", "is required by this measure");
+        if (has_steps(row.measure)) row_table.problem("steps", "is required by this measure");
         if (row.has_object_store) row_table.problem("object_store", "needs a row with steps");
         return;
     }
     if (std::ranges::none_of(row.steps, &Step::measured))
         row_table.problem("steps", "needs at least one step without measured = false");
-    if (row.measure != Measure::kSteps && row_table.has("measure"))
+    if (!has_steps(row.measure) && row_table.has("measure"))
         row_table.problem("measure", "cannot be combined with steps");
-    for (const char* key : {"workload", "ending", "expect", "p99"})
+    for (const char* key : {"workload", "expect", "p99"})
         if (row_table.has(key)) row_table.problem(key, "cannot be combined with steps");
-    row.measure = Measure::kSteps;
+    if (row_table.has("ending") && (!keeps_servers(row) || row.has_object_store))
+        row_table.problem("ending",
+                          "must be \"keep\" in a row with steps, and excludes object_store");
+    if (!has_steps(row.measure)) row.measure = Measure::kSteps;
 }
 
 }  // namespace walrus::harness

@@ -62,6 +62,9 @@ TEST(StepsToml, AMistakeIsReportedWithItsCause) {
         {R"({ do = "produce", repeat = true })", "needs duration or until"},
         {R"({ do = "produce", bytes_per_s = "1MB" })", "needs count or duration"},
         {R"({ do = "produce", bytes_per_s = 9, count = 9, in_flight = 2 })", "raise connections"},
+        {R"({ do = "produce", record_bytes = "1MB" })", "100 MiB"},
+        {R"({ do = "produce", reconnect = true, in_flight = 2 })", "combined with in_flight"},
+        {R"({ do = "commit", bystander = "consume" })", "or \"commit\""},
         {R"({ do = "cut-object-store" })", "needs object_store = true"},
         {R"({ do = "wait", until = "walrus_segments" })", "< or >"},
         {R"({ do = "wait", expect = ["stall<5ms"] })", "needs stalls = true"},
@@ -71,6 +74,13 @@ TEST(StepsToml, AMistakeIsReportedWithItsCause) {
         ASSERT_FALSE(scenario) << steps;
         EXPECT_THAT(scenario.error().message, HasSubstr(cause)) << steps;
     }
+}
+
+TEST(StepsToml, KeptBrokersOnlyGetRequests) {
+    const std::vector<Override> keep = {"row.one.ending=keep"};
+    EXPECT_TRUE(with_steps(R"({ do = "metadata" })", keep));
+    EXPECT_FALSE(with_steps(R"({ do = "kill" })", keep));
+    EXPECT_FALSE(with_steps(R"({ do = "metadata", stalls = true })", keep));
 }
 
 TEST(SelectRows, KeepsTheMatchingRowsAndTheirBaselineRows) {

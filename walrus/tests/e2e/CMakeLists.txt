@@ -125,7 +125,7 @@ set_tests_properties(e2e.cluster_refusal_test e2e.cluster_tls_test e2e.full_disk
                      e2e.backup_test e2e.released_test PROPERTIES COST 100)
 
 # What earlier releases left behind: of the engine, too.
-add_executable(walrus_log_contents log_contents.cc)
+add_executable(walrus_log_contents lib/log_contents.cc)
 walrus_target(walrus_log_contents COLD)
 target_link_libraries(walrus_log_contents PRIVATE walrus::wal fmt::fmt)
 set_property(TEST e2e.released_test APPEND PROPERTY

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "harness/scenario/omb/omb_driver.h"
+#include "harness/scenario/omb_driver.h"
 #include "walrus/base/result.h"
 
 namespace walrus::harness {

@@ -15,4 +15,8 @@ const Line* baseline_line(const RunResult& result, const std::vector<Line>& line
 // warming up or was saturated, and records the reason.  Also notes unequal acknowledgement quorums.
 void withhold_unfair_ratios(const RunResult& result, std::vector<Line>& lines);
 
+// Replaces the value of each ratio, which is the median of the rounds' ratios, with the quotient of
+// the two lines' results.
+void make_ratios_quotients(const RunResult& result, std::vector<Line>& lines);
+
 }  // namespace walrus::harness
