@@ -5,8 +5,8 @@
 #   compare.sh [--no-setup] [--scenario FILE] [option of `walrus-harness run`...]
 #   compare.sh --quick            takes fewer and shorter measurements, and gives no verdicts
 #   compare.sh --data /mnt/disk   measures another disk
-#   compare.sh --published        writes the bundles of results/README.md into results/reference,
-#                                 which takes about 30 minutes on an otherwise idle machine
+#   compare.sh --published        measures all published results in about two hours, and can resume;
+#                                 `--published --help` shows how to list and select its parts
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -17,18 +17,13 @@ options=()
 while [[ $# -gt 0 ]]; do
     case $1 in
         --no-setup) setup=false ;;
-        --published)
-            for name in usual-one-broker usual-three-brokers engine-long; do
-                scenarios+=("scenarios/compare/$name.toml")
-            done
-            options+=(--out results/reference --keep-disturbed --gate-budget 10s)
-            published=true
-            ;;
+        --published) published=true ;;
         --scenario)
             scenarios+=("${2:?"--scenario needs a file"}")
             shift
             ;;
         --help)
+            if $published; then exec python3 -B scripts/publish_results.py --help; fi
             sed -n '2,/^set /{/^set /d;s/^# \?//;p}' "${BASH_SOURCE[0]}"
             exit 0
             ;;
@@ -37,11 +32,20 @@ while [[ $# -gt 0 ]]; do
     shift
 done
 
+if $published; then
+    if [[ ${#scenarios[@]} -gt 0 ]]; then
+        echo "compare.sh: --published selects its scenarios with --part, not --scenario" >&2
+        exit 2
+    fi
+    publish=(python3 -B scripts/publish_results.py "${options[@]}")
+    if [[ " ${options[*]} " =~ \ --(build|list)[\ =] ]]; then exec "${publish[@]}"; fi
+    "${publish[@]}" --list
+fi
+
 # The default scenarios must end within 20 minutes from a fresh clone.  So the harness is built
 # without fault injection, and on a busy machine a disturbed repetition is counted and labelled.
 everything=ON
-if $published; then everything=OFF; fi
-if [[ ${#scenarios[@]} -eq 0 ]]; then
+if ! $published && [[ ${#scenarios[@]} -eq 0 ]]; then
     scenarios=(scenarios/compare/engine-quick.toml scenarios/compare/usual-quick.toml)
     options=(--gate-budget 10s --keep-disturbed "${options[@]}")
     everything=OFF
@@ -95,5 +99,10 @@ fi
 build walrus-harness -D WALRUS_COMPARE_UPSTREAM=AUTO
 if $setup && { ! wait "$kafka_setup" || grep -q WARNING build/compare-setup.log; }; then
     tail -n 4 build/compare-setup.log >&2
+fi
+if $published; then
+    if $setup; then scripts/setup.sh --with-kafka --with-nats --with-minio >&2; fi
+    build walrus-cli
+    exec "${publish[@]}"
 fi
 exec build/compare/harness/walrus-harness run "${scenarios[@]}" "${options[@]}"

@@ -1,0 +1,79 @@
+"""Tests resuming, storing and the tables, in a small repository with a scripted harness."""
+
+import subprocess
+import tarfile
+import tempfile
+import unittest
+from pathlib import Path
+
+from publish_results import PARTS, Part, Publisher, PublishError, Run
+from result_tables import Line, compared
+
+HARNESS = """#!/bin/sh
+case $1 in
+--version) git rev-parse --short=12 HEAD ;;
+run) echo "$2" >>runs; mkdir "$4"; echo "$6/n1 $PWD/x" >"$4/result.json"; test ! -e "$2.fails" ;;
+esac
+"""
+PART = Part("pair", 1, (Run("a", "a.toml"), Run("b", "b.toml")))
+OLD = "results/reference/2020-01-01-pair.tar.xz"
+
+
+class Publishing(unittest.TestCase):
+    def setUp(self):
+        self.root = Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
+        subprocess.run(["git", "init", "-q", self.root], check=True)
+        self.commit({"a.toml": "", "b.toml": "", "walrus/log.cc": "", OLD: "", "README.md": OLD,
+                     "bin/harness": HARNESS})
+        (self.root / "bin/harness").chmod(0o755)
+        self.publisher = Publisher(self.root, self.root / "bin/harness")
+
+    def commit(self, files):
+        for name, text in files.items():
+            (self.root / name).parent.mkdir(parents=True, exist_ok=True)
+            (self.root / name).write_text(text)
+        git = ["git", "-C", self.root, "-c", "user.name=test", "-c", "user.email=test@example.com"]
+        subprocess.run([*git, "add", *files], check=True)
+        subprocess.run([*git, "commit", "-qm", "change"], check=True)
+
+    def test_a_failure_keeps_the_old_results_and_only_the_failed_run_is_repeated(self):
+        (self.root / "b.toml.fails").touch()
+        self.assertRaisesRegex(PublishError, "exit code 1", self.publisher.measure, PART)
+        self.assertTrue((self.root / OLD).exists())
+        self.assertFalse(self.publisher.is_finished(PART))
+        (self.root / "b.toml.fails").unlink()
+        self.publisher.measure(PART)
+        self.assertEqual((self.root / "runs").read_text().split(), ["a.toml", "b.toml", "b.toml"])
+
+    def test_a_link_leads_to_the_new_archive_which_has_no_host_paths(self):
+        self.publisher.measure(PART)
+        self.assertFalse((self.root / OLD).exists())
+        with tarfile.open(self.root / (self.root / "README.md").read_text()) as archive:
+            self.assertEqual(archive.extractfile("pair/b/result.json").read(), b"data/n1 ./x\n")
+
+    def test_only_code_and_scenarios_outdate_a_part(self):
+        for name, stays in (("walrus/README.md", True), ("walrus/log_test.cc", True),
+                            ("walrus/log.cc", False), ("b.toml", False)):
+            self.publisher.measure(PART)
+            self.commit({name: "new"})
+            self.assertEqual(self.publisher.is_finished(PART), stays, name)
+
+    def test_every_part_has_its_scenarios(self):
+        for part in PARTS:
+            for run in part.runs:
+                self.assertTrue((Path(__file__).parents[1] / run.command.split()[0]).exists(), run)
+
+
+class Tables(unittest.TestCase):
+    def cells(self, figures, **facts):
+        ours = Line({"figures": {name: {"value": figures[name]} for name in figures}, **facts})
+        return compared(ours, Line({"figures": {"p99": {"value": 14.6}}}), "p99", unit="ms")
+
+    def test_a_ratio_is_the_quotient_of_the_printed_results(self):
+        figures = {"p99": 8.21, "ratio": 2.1, "ratio_low": 1.26, "ratio_high": 2.11}
+        self.assertEqual(self.cells(figures, verdict="faster"),
+                         ["**8.21 ms**", "14.6 ms", "1.78 [1.26, 2.11]"])
+
+    def test_a_withheld_ratio_has_no_winner(self):
+        self.assertEqual(self.cells({"p99": 8.21}, no_ratio="kafka still warming up"),
+                         ["8.21 ms", "14.6 ms", "none: kafka still warming up"])
