@@ -245,7 +245,9 @@ ALLOWED = [
     # Share groups
     Allowed("Fetch sizes", r"ShareFetch\.Acquired",
             lambda d: d.walrus == ABSENT and d.structs[1]
-            and (after(d, "restarted") or d.kafka["DeliveryCount"] > 3), ends_case=True),
+            and (after(d, "restarted") or d.kafka["DeliveryCount"] > 3
+                 or any(each["DeliveryCount"] > 3
+                        for each in d.exchanges[1].response["Acquired"].values())), ends_case=True),
     Allowed("Acknowledging an undelivered offset", r"ShareAcknowledge\.Errors",
             lambda d: {*d.kafka, *d.walrus} == {"INVALID_REQUEST", "INVALID_RECORD_STATE"}
             and d.kafka and d.walrus),
