@@ -198,21 +198,21 @@ TEST(ConsumerGroupImage, TheBytesAreThoseOfTheFormat) {
     const std::string topic_id = "1000000007000000000000000000000000000000";
     const std::string member =
         "00000000000000000000"  // No instance id, rack, client id or host.
-        "0100000000000000"      // Epoch and previous epoch.
+        "0200000000000000"      // Epoch and previous epoch.
         "000900000000000000";   // Not away, and the rebalance timeout.
     const std::string subscription = "0100000001000000740000000000000000";
     const std::string partitions = "01000000" + topic_id + "0100000000000000";
     EXPECT_EQ(to_hex(group.image()),
               "41"
-              "00010000000000000000000000c8af000000000000"  // The group.
+              "00020000000000000000000000c8af000000000000"  // The group.
               "010100000000000000" +
                   subscription + "020100000074" + topic_id + "01000000" + "03010000006d4f000000" +
                   member + "0100000000000000" + "0000000000000000" + partitions + "00000000");
     EXPECT_EQ(to_hex(group.legacy_image()),
-              "4001000000010000000100000074" + topic_id + "0100000001000000010000006d" + member +
+              "4002000000010000000100000074" + topic_id + "0100000001000000010000006d" + member +
                   subscription + "00000000" + partitions + partitions + "00000000");
-    group.heartbeat({.who = {"g", 1, "m"}, .assignor = "range"}, view, 0);
-    EXPECT_EQ(to_hex(group.image()), to_hex(group.image(false)) + "04010000006d0100000000000000");
+    group.heartbeat({.who = {"g", 2, "m"}, .assignor = "range"}, view, 0);
+    EXPECT_EQ(to_hex(group.image()), to_hex(group.image(false)) + "04010000006d0200000000000000");
 }
 
 // --- classic groups ---
