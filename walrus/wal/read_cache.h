@@ -1,7 +1,7 @@
 // ReadCache: recently written and recently read parts of WAL files, shared by all readers.
 //
 // WAL files bypass the page cache, because that makes synced writes faster.  This cache takes its
-// place.  Readers use the cached bytes without copying them, and still verify every checksum.
+// place.  Readers use the cached bytes without copying them, and verify their checksums.
 #pragma once
 
 #include <array>

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "walrus/env/chunk_arena.h"
+#include "walrus/wal/read/cached_chunk.h"
 
 namespace walrus::wal {
 namespace {
@@ -48,6 +49,7 @@ ReadCache::Chunk ReadCache::find(const Key& key, std::uint64_t length) {
     recent.splice(recent.end(), recent, entry.place);
     entry.unread_bytes -= std::min(entry.unread_bytes, length);
     entry.used_ns = clock_.monotonic_ns();
+    static_cast<CachedChunk&>(*entry.chunk).expire(entry.used_ns);
     return entry.chunk;
 }
 
@@ -66,8 +68,7 @@ ReadCache::Chunk ReadCache::allocate(Origin origin) {
         slot = arena_->reuse();
     }
     if (slot == nullptr) return nullptr;
-    return {new MutableBytes(slot, env::ChunkArena::kSlotBytes),
-            [arena = arena_](MutableBytes* chunk) {
+    return {new CachedChunk(slot), [arena = arena_](CachedChunk* chunk) {
                 arena->release(chunk->data());
                 delete chunk;
             }};

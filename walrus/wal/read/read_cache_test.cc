@@ -9,6 +9,7 @@
 #include "walrus/base/random.h"
 #include "walrus/testing/seed.h"
 #include "walrus/wal/format.h"
+#include "walrus/wal/read/cached_chunk.h"
 #include "walrus/wal/wal.h"
 
 namespace walrus::wal {
@@ -80,6 +81,19 @@ protected:
         const std::uint64_t before = cache_.stats().disk_read_bytes;
         for (std::uint64_t topic = 0; topic < count; ++topic) EXPECT_TRUE(read(topic, 0, end_));
         return cache_.stats().disk_read_bytes - before;
+    }
+    std::string first_file() const { return options_.data_dir + "/shard-000/" + log_file_name(0); }
+    void flip_stored_bit(std::streamoff position) const {
+        std::fstream file(first_file());
+        const int byte = file.seekg(position).get();
+        ASSERT_TRUE(file.seekp(position).put(static_cast<char>(byte ^ 1)));
+    }
+    // Fills some files that the next run_retention() rewrites.
+    void append_interleaved_files() {
+        use_small_records();
+        options_.threading = Threading::kInline;
+        reopen();
+        append(30 * kMebibyte);
     }
     ReadCache& cache() { return cache_; }
     SteppingClock& clock() { return clock_; }
@@ -198,14 +212,37 @@ TEST_F(ReadCacheTest, LargeBatchesOfManyTopicsAreWrittenOnce) {
 }
 
 TEST_F(ReadCacheTest, ARewrittenFileReplacesItsSourceInTheCache) {
-    use_small_records();
-    options().threading = Threading::kInline;
-    reopen();
-    append(30 * kMebibyte);
+    append_interleaved_files();
     read_topics(kTopics);
     ASSERT_TRUE(log().run_retention());
     EXPECT_GT(log().stats().sorted_bytes, 16 * kMebibyte);
     EXPECT_EQ(read_topics(kTopics), 0U);
+}
+
+// A rewrite that read the flipped bit would fail, and would leave the file in place.
+TEST_F(ReadCacheTest, ARewriteReadsOnlyTheUncachedPartOfAFileFromTheDisk) {
+    append_interleaved_files();
+    for (std::uint64_t topic = 0; topic < kTopics; ++topic) ASSERT_TRUE(read(topic, 0, 1));
+    ASSERT_LT(cache().stats().cached_bytes, options().file_size);
+    flip_stored_bit(30'000);
+    ASSERT_TRUE(log().run_retention());
+    EXPECT_FALSE(std::filesystem::exists(first_file()));
+    reopen();
+    read_topics(kTopics);
+}
+
+TEST_F(ReadCacheTest, ARewriteReadsTheDiskIfTheCachedBytesAreCorrupt) {
+    append_interleaved_files();
+    read_topics(kTopics);
+    const Result<RecordBatch> held = log().read_at("3", Offset{0}, 1);
+    const std::byte* const cached = held->front().data.data();
+    const Bytes addresses = cache().addresses();
+    ASSERT_TRUE(cached >= addresses.data() && cached < addresses.data() + addresses.size());
+    *const_cast<std::byte*>(cached) ^= std::byte{1};
+    ASSERT_TRUE(log().run_retention());
+    EXPECT_FALSE(std::filesystem::exists(first_file()));
+    reopen();
+    read_topics(kTopics);
 }
 
 TEST_F(ReadCacheTest, RecordsStayValidWhenTheCacheShrinksToNothing) {
@@ -221,21 +258,34 @@ TEST_F(ReadCacheTest, RecordsStayValidWhenTheCacheShrinksToNothing) {
     EXPECT_TRUE(as_text(held->front().data) == record(3, 0));
 }
 
+TEST_F(ReadCacheTest, ReadersShareTheVerificationOfAFrameUntilItExpires) {
+    append(20 * kMebibyte);
+    options().threading = Threading::kInline;
+    reopen();
+    read_topics(kTopics);
+    read_topics(kTopics);
+    const Result<RecordBatch> held = log().read_at("3", Offset{0}, 1);
+    *const_cast<std::byte*>(held->front().data.data()) ^= std::byte{1};
+    ASSERT_TRUE(read(3, 1, end()));
+    EXPECT_TRUE(log().read_at("3", Offset{0}, 1));
+
+    ASSERT_TRUE(read(3, 1, end()));
+    clock().set_step_ns(CachedChunk::kVerifiedForNs);
+    const Result<RecordBatch> later = log().read_at("3", Offset{0}, 1);
+    ASSERT_FALSE(later);
+    EXPECT_EQ(later.error().code, Errc::kCorruption);
+}
+
 TEST_F(ReadCacheTest, CorruptionIsReportedAndDoesNotStayInTheCache) {
     append(30 * kMebibyte);
     options().threading = Threading::kInline;
     reopen();
-    const auto overwrite_first_record = [&](char byte) {
-        for (const auto& file : std::filesystem::recursive_directory_iterator(options().data_dir))
-            if (file.path().filename() == log_file_name(0))
-                std::fstream(file.path()).seekp(30'000).put(byte);
-    };
-    overwrite_first_record('!');
+    flip_stored_bit(30'000);
     for (std::uint64_t topic = 1; topic < kTopics; ++topic) ASSERT_TRUE(read(topic, 0, end()));
     const Status corrupt = read(0, 0, end());
     ASSERT_FALSE(corrupt);
     EXPECT_EQ(corrupt.error().code, Errc::kCorruption);
-    overwrite_first_record('a');
+    flip_stored_bit(30'000);
     EXPECT_TRUE(read(0, 0, end()));
 }
 

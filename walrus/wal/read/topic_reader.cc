@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "walrus/base/crc32c.h"
+#include "walrus/wal/read/cached_chunk.h"
 
 namespace walrus::wal {
 namespace {
@@ -55,7 +56,7 @@ Result<bool> TopicReader::next_frame(Frame& frame) {
     }
     std::uint64_t needed = kShortHeaderSize;
     for (;;) {
-        const Result<FetchedBytes> fetched = fetcher_.fetch(cursor_.lsn(), needed);
+        Result<FetchedBytes> fetched = fetcher_.fetch(cursor_.lsn(), needed);
         if (!fetched) return fetched.error();
         if (fetched->bytes.empty()) return false;
         const std::uint64_t had = fetched->bytes.size();
@@ -68,7 +69,7 @@ Result<bool> TopicReader::next_frame(Frame& frame) {
             if (more->bytes.size() < needed) return damaged();
             continue;
         }
-        owner_ = fetched->owner;
+        owner_ = std::move(fetched->owner);
         is_cached_ = fetched->is_cached;
         return true;
     }
@@ -107,7 +108,10 @@ Status TopicReader::take(const Frame& frame, const ReadLimit& limit, RecordBatch
         return {};
     }
     if (!frame.is_short && checked_ != header.lsn) {
-        if (crc32c(frame.body) != header.body_crc) return damaged();
+        const bool is_intact =
+            is_cached_ ? CachedChunk::of(owner_.get()).verify(frame.body, header.body_crc)
+                       : crc32c(frame.body) == header.body_crc;
+        if (!is_intact) return damaged();
         checked_ = header.lsn;
     }
     const Result<BatchBody> body = BatchBody::parse(frame);
