@@ -61,7 +61,11 @@ Status Raft::on(const Message& message, AppendRequest& request) {
     // What follows the last new entry may differ from the leader's log ([P] Fig. 2, trap 5).
     const Index last_new = request.prev_index + request.entries.size();
     const Index known = mutant_on(Mutant::kCommitBeyondLastNew) ? log_.last_index() : last_new;
+    const Index committed = log_.commit_index();
     commit_to(std::min(request.commit, known));
+    // A request that only raises the commit index needs no reply.  If the leader does lack an
+    // acknowledgement, it asks again after the next heartbeat.
+    if (request.entries.empty() && log_.commit_index() > committed) return {};
     promise(message.from, AppendReply{.accepted = true, .match_index = last_new});
     return {};
 }
