@@ -7,6 +7,7 @@
 #include "walrus/base/log.h"
 #include "walrus/broker/mutants.h"
 #include "walrus/broker/partition/partition.h"
+#include "walrus/broker/transactions/await_metadata.h"
 #include "walrus/broker/transactions/transaction.h"
 #include "walrus/records/record_batch_builder.h"
 
@@ -81,9 +82,12 @@ AppendOutcome PartitionTransactions::check(const ProducerStamp& stamp) const {
 void PartitionTransactions::end_transaction(cluster::ProducerId producer, cluster::Index decided,
                                             AppendDone done) {
     if (const Status status = partition_.usable(); !status) return done({.status = status});
-    const cluster::Index applied = core_.member->lock_notes().applied_index();
-    if (applied < decided)
-        return core_.member->read_barrier(
+    const auto is_decided = [&core = core_, decided] {
+        return core.member->lock_notes().applied_index() >= decided;
+    };
+    if (!is_decided())
+        return await_metadata(
+            core_, is_decided,
             [self = partition_.kept(), producer, done = std::move(done)](const Status& status) {
                 status ? self->end_transaction(producer, 0, done) : done({.status = status});
             });

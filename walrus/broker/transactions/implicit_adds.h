@@ -29,7 +29,8 @@ public:
     // Asks the coordinator to add the partition.  `done` is never called before this returns.  The
     // partitions of one produce request share one call, and so one metadata command.
     void request(const cluster::ProducerStamp& stamp, cluster::TopicId partition, Done done);
-    // Handles such a call on the coordinator.
+    // Handles such a call on the coordinator.  The calls that arrive for a producer while one is
+    // being stored share the next metadata command.
     void serve(const AddPartitionsCall& call, Done done);
 
 private:
@@ -40,10 +41,14 @@ private:
     };
 
     void send(const Producer& producer);
+    // Submits the producer's queued calls to the coordinator, until there are none.
+    void submit_queued(const Producer& producer);
 
     Core& core_;
     TransactionCoordinator* const coordinator_;
     std::map<Producer, Unsent> unsent_;
+    std::map<Producer, Unsent>
+        queued_;  // Has an entry while a call of the producer is being stored.
 };
 
 }  // namespace walrus::broker

@@ -48,6 +48,35 @@ TEST_F(ImplicitAddsTest, OnlyTheSameProducerWaitsForTheCoordinator) {
     EXPECT_EQ(committed("t"), (Texts{"plain", "first", "second"}));
 }
 
+TEST_F(ImplicitAddsTest, TheCallsOfSeveralLeadersShareACommand) {
+    const Texts topics = {"1", "2", "3"};
+    for (const std::string& topic : topics)
+        ASSERT_TRUE(world_.create(
+            1, {.name = topic, .replication_factor = 1, .assignments = {{std::stoi(topic)}}}));
+    const Transactor who = init("p");
+    world_.run_for(1'000);
+    const cluster::ClusterState& state = world_.member(world_.controller()).state();
+    const cluster::Index before = state.applied_index();
+    const auto sent = {&send(who, 0, "x", "1"), &send(who, 0, "x", "2"), &send(who, 0, "x", "3")};
+    for (const Pending* pending : sent) EXPECT_EQ(outcome_of(*pending), AppendOutcome::kAppended);
+    EXPECT_EQ(state.applied_index() - before, 2U);
+    ASSERT_EQ(end(who, true), ErrorCode::kNone);
+    for (const std::string& topic : topics) EXPECT_EQ(committed(topic), Texts{"x"});
+}
+
+TEST_F(ImplicitAddsTest, AllBatchesResumeIfTheyNeedSeveralTurns) {
+    Texts topics(150);
+    for (std::size_t i = 0; i < topics.size(); ++i) {
+        topics[i] = std::to_string(i);
+        ASSERT_TRUE(
+            world_.create(1, {.name = topics[i], .replication_factor = 1, .assignments = {{1}}}));
+    }
+    const Transactor who = init("p");
+    std::deque<const Pending*> sent;
+    for (const std::string& topic : topics) sent.push_back(&send(who, 0, "x", topic));
+    for (const Pending* pending : sent) ASSERT_EQ(outcome_of(*pending), AppendOutcome::kAppended);
+}
+
 TEST_F(ImplicitAddsTest, AStuckTransactionFailsNoOtherProducer) {
     const cluster::NodeId doomed = world_.controller() % 3 + 1;
     ASSERT_TRUE(world_.create(1, {.name = "offline",

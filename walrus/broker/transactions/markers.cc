@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "walrus/broker/outcomes.h"
+#include "walrus/broker/transactions/await_metadata.h"
 
 namespace walrus::broker {
 namespace {
@@ -152,8 +153,10 @@ void write_markers(Core& core, const FindPartition& find, const MarkersCall& cal
                              response->send();
                          });
     };
-    core.state().applied_index() < call.decided ? core.member->read_barrier(std::move(write))
-                                                : write(Status());
+    const auto is_decided = [&core, index = call.decided] {
+        return core.state().applied_index() >= index;
+    };
+    await_metadata(core, is_decided, std::move(write));
 }
 
 }  // namespace walrus::broker
