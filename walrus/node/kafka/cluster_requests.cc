@@ -5,6 +5,7 @@
 
 #include "walrus/broker/transactions/transaction_coordinator.h"
 #include "walrus/node/kafka/caught_up.h"
+#include "walrus/node/kafka/metadata_description.h"
 #include "walrus/node/kafka/requests.h"
 #include "walrus/node/kafka/share/share_access.h"
 #include "walrus/node/kafka/waiting_answer.h"
@@ -40,23 +41,24 @@ ErrorCode not_there(const Context& context, ErrorCode unknown) {
     return is_behind(context) ? ErrorCode::kLeaderNotAvailable : unknown;
 }
 
-MetadataTopicResponse describe_topic(const Context& context, const std::string& name) {
-    MetadataTopicResponse topic{.name = name,
-                                .id = context.broker.topic_uuid(name),
-                                .is_internal = name == broker::kOffsetsTopic};
+MetadataDescription::Topic describe_topic(const Context& context, const std::string& name,
+                                          BrokerLists& lists) {
+    MetadataDescription::Topic topic{.name = name,
+                                     .id = context.broker.topic_uuid(name),
+                                     .is_internal = name == broker::kOffsetsTopic};
     // A whole description has every config, too.
     for (std::int32_t i = 0;; ++i) {
         const broker::PartitionView* const partition = context.broker.find(name, i);
         if (partition == nullptr) break;
-        broker::PartitionInfo info = partition->replica_info();
+        const broker::PartitionInfo info = partition->replica_info();
         topic.partitions.push_back(
             {.error = info.leader < 0 ? ErrorCode::kLeaderNotAvailable : ErrorCode::kNone,
              .index = info.index,
              .leader_id = info.leader,
              .leader_epoch = info.client_epoch,
-             .replica_nodes = std::move(info.replicas),
-             .isr_nodes = std::move(info.in_sync),
-             .offline_replicas = std::move(info.offline)});
+             .replica_nodes = lists.share(info.replicas),
+             .isr_nodes = lists.share(info.in_sync),
+             .offline_replicas = lists.share(info.offline)});
     }
     if (topic.partitions.empty())
         topic.error = is_topic_name(name) ? not_there(context, ErrorCode::kUnknownTopicOrPartition)
@@ -64,7 +66,7 @@ MetadataTopicResponse describe_topic(const Context& context, const std::string& 
     return topic;
 }
 
-void describe_cluster(const Context& context, MetadataResponse& response) {
+void describe_cluster(const Context& context, MetadataDescription& response) {
     broker::ClusterDescription cluster = cluster_at(context.broker, context.listener);
     response.cluster_id = std::move(cluster.cluster_id);
     response.controller_id = cluster.controller;
@@ -84,9 +86,9 @@ constexpr std::uint64_t kNewsMs = 50;
 constexpr std::uint64_t kLookMs = 10;
 constexpr std::uint64_t kElectionMs = 500;
 
-using MetadataAnswer = std::shared_ptr<WaitingAnswer<MetadataResponse>>;
+using MetadataAnswer = std::shared_ptr<WaitingAnswer<MetadataDescription>>;
 
-bool has_no_leader(const MetadataTopicResponse& topic) {
+bool has_no_leader(const MetadataDescription::Topic& topic) {
     return std::ranges::any_of(topic.partitions,
                                [](const auto& part) { return part.leader_id < 0; });
 }
@@ -112,15 +114,16 @@ void visit_in_steps(const Context& context, std::size_t first, std::size_t count
 void look_again(const Context& context, const MetadataAnswer& answer, std::uint64_t after_ms,
                 std::uint64_t until_ms) {
     const auto refresh = [context, answer](std::size_t i) {
-        MetadataTopicResponse& topic = answer->response.topics[i];
+        MetadataDescription::Topic& topic = answer->response.topics[i];
         if (topic.partitions.empty()) return std::size_t{0};
-        MetadataTopicResponse now = describe_topic(context, topic.name);
+        MetadataDescription::Topic now =
+            describe_topic(context, topic.name, answer->response.lists);
         now.authorized_operations = topic.authorized_operations;
         topic = std::move(now);
         return topic.partitions.size();
     };
     const auto decide = [context, answer, until_ms] {
-        const std::vector<MetadataTopicResponse>& topics = answer->response.topics;
+        const std::vector<MetadataDescription::Topic>& topics = answer->response.topics;
         const std::int32_t controller = answer->response.controller_id;
         describe_cluster(context, answer->response);
         const bool is_electing = answer->response.controller_id < 0;
@@ -128,7 +131,8 @@ void look_again(const Context& context, const MetadataAnswer& answer, std::uint6
         // Describing many partitions again and again would slow down the failover itself.
         constexpr std::size_t kPartitionsPerMs = 100;
         std::size_t partitions = 0;
-        for (const MetadataTopicResponse& topic : topics) partitions += topic.partitions.size();
+        for (const MetadataDescription::Topic& topic : topics)
+            partitions += topic.partitions.size();
         const std::uint64_t pause_ms = std::min(partitions / kPartitionsPerMs, kElectionMs);
         if (!is_electing && answer->response.controller_id != controller)
             look_again(context, answer, std::max(kNewsMs, pause_ms), until_ms);
@@ -145,7 +149,7 @@ void look_again(const Context& context, const MetadataAnswer& answer, std::uint6
 void await_leaders(const Context& context, const MetadataAnswer& answer) {
     const broker::ClusterDescription cluster = context.broker.cluster();
     std::set<broker::BrokerId> leaders;
-    for (const MetadataTopicResponse& topic : answer->response.topics)
+    for (const MetadataDescription::Topic& topic : answer->response.topics)
         for (const auto& partition : topic.partitions)
             if (partition.leader_id != cluster.self) leaders.insert(partition.leader_id);
     if (!cluster.metadata || leaders.empty()) return;
@@ -162,13 +166,13 @@ void await_leaders(const Context& context, const MetadataAnswer& answer) {
 void describe_asked(const Context& context, const MetadataAnswer& answer,
                     const MetadataRequest& request, std::size_t index) {
     const Asker& asker = answer->asker();
-    MetadataTopicResponse& topic = answer->response.topics[index];
+    MetadataDescription::Topic& topic = answer->response.topics[index];
     const std::string name = topic.name;
     if (request.topics && !asker.may(Operation::kDescribe, Resource::kTopic, name)) {
         topic.error = ErrorCode::kTopicAuthorizationFailed;
         return;
     }
-    topic = describe_topic(context, name);
+    topic = describe_topic(context, name, answer->response.lists);
     if (request.include_topic_authorized_operations)
         topic.authorized_operations = asker.operations_on(Resource::kTopic, name);
     const bool may_create = context.options.auto_create_topics &&
@@ -189,14 +193,14 @@ void describe_asked(const Context& context, const MetadataAnswer& answer,
     broker::TopicSpec spec{.name = name,
                            .partitions = context.options.default_partitions,
                            .replication_factor = factor};
-    context.broker.create_topic(std::move(spec), false,
-                                [context, answer, index, name](const Status& status) {
-                                    MetadataTopicResponse& made = answer->response.topics[index];
-                                    if (status || status.error().code == Errc::kAlreadyExists)
-                                        made = describe_topic(context, name);
-                                    else
-                                        made.error = admin_error(status);
-                                });
+    context.broker.create_topic(
+        std::move(spec), false, [context, answer, index, name](const Status& status) {
+            MetadataDescription::Topic& made = answer->response.topics[index];
+            if (status || status.error().code == Errc::kAlreadyExists)
+                made = describe_topic(context, name, answer->response.lists);
+            else
+                made.error = admin_error(status);
+        });
 }
 
 // What is asked for, each topic once: names, and ids that are of no topic.  Of all topics, those
@@ -291,11 +295,11 @@ void answer_unsupported_api_versions(Call call) {
 
 void handle(const Context& context, MetadataRequest request, Call call) {
     const auto [names, strangers, denied] = asked_topics(context, request, call);
-    auto answer = make_waiting_answer<MetadataResponse>(std::move(call));
+    auto answer = make_waiting_answer<MetadataDescription>(std::move(call));
     if (request.include_cluster_authorized_operations)
         answer->response.cluster_authorized_operations =
             answer->asker().operations_on(Resource::kCluster);
-    std::vector<MetadataTopicResponse>& topics = answer->response.topics;
+    std::vector<MetadataDescription::Topic>& topics = answer->response.topics;
     for (const std::string& name : names) topics.push_back({.name = name});
     for (const Uuid& id : denied)
         topics.push_back({.error = ErrorCode::kTopicAuthorizationFailed, .id = id});

@@ -76,8 +76,8 @@ using ListedCallback = std::function<void(Result<ListedOffset>)>;
 // Reports an offset with the epoch of its record.  Tools commit this epoch with the offset, and
 // some consumers then commit no record whose epoch is lower.  It runs on the partition's loop.
 void report_with_epoch(broker::Partition& partition, const broker::TimedOffset& found,
-                       const ListedCallback& done) {
-    partition.leader_epoch_at(found.offset, [found, done](std::int32_t epoch) {
+                       ListedCallback done) {
+    partition.leader_epoch_at(found.offset, [found, done = std::move(done)](std::int32_t epoch) {
         done(ListedOffset{found, epoch});
     });
 }
@@ -92,37 +92,36 @@ struct TimeLookup {
     std::int64_t none_from = INT64_MAX;  // No record is as late as this.
     broker::TimedOffset best = {};
 
-    void look(std::int64_t time_ms) const {
-        partition->offset_at(
-            time_ms, [search = *this, time_ms](const Result<broker::TimedOffset>& found) mutable {
-                if (!found) return search.done(found.error());
-                if (found->timestamp_ms && found->offset < search.limit)
-                    search.best = *found;
+    static void look(const std::shared_ptr<TimeLookup>& search, std::int64_t time_ms) {
+        search->partition->offset_at(
+            time_ms, [search, time_ms](const Result<broker::TimedOffset>& found) {
+                if (!found) return search->done(found.error());
+                if (found->timestamp_ms && found->offset < search->limit)
+                    search->best = *found;
                 else
-                    search.none_from = time_ms;
-                search.narrow();
+                    search->none_from = time_ms;
+                if (!search->best.timestamp_ms) return search->done(ListedOffset());
+                const std::int64_t known = *search->best.timestamp_ms;
+                if (search->wants_latest && search->none_from - known > 1)
+                    return look(search, known + (search->none_from - known) / 2);
+                report_with_epoch(*search->partition, search->best, std::move(search->done));
             });
-    }
-    void narrow() const {
-        if (!best.timestamp_ms) return done(ListedOffset());
-        const std::int64_t known = *best.timestamp_ms;
-        if (wants_latest && none_from - known > 1) return look(known + (none_from - known) / 2);
-        report_with_epoch(*partition, best, done);
     }
 };
 
 void find_time(broker::Partition& partition, std::int64_t time, bool is_committed_only,
                ListedCallback done) {
-    TimeLookup search{partition.shared_from_this(), std::move(done), time == kLatestTime};
-    const std::int64_t first_ms = search.wants_latest ? 0 : time;
+    const auto search = std::make_shared<TimeLookup>(
+        TimeLookup{partition.shared_from_this(), std::move(done), time == kLatestTime});
+    const std::int64_t first_ms = search->wants_latest ? 0 : time;
     // The followers may have acknowledged records that the leader cannot read yet.
-    auto on_end = [search, first_ms](const Result<Offset>& limit) mutable {
-        if (!limit) return search.done(limit.error());
-        search.limit = *limit;
-        search.look(first_ms);
+    auto on_end = [search, first_ms](const Result<Offset>& limit) {
+        if (!limit) return search->done(limit.error());
+        search->limit = *limit;
+        TimeLookup::look(search, first_ms);
     };
     if (is_committed_only) return partition.stable_offset(std::move(on_end));
-    if (defect_on(Defect::kTimeSearchUnconfirmed)) return search.look(first_ms);
+    if (defect_on(Defect::kTimeSearchUnconfirmed)) return TimeLookup::look(search, first_ms);
     partition.end_offset(std::move(on_end));
 }
 
@@ -246,6 +245,8 @@ void find_epoch_end(broker::PartitionView& partition, broker::BrokerId self,
 
 void handle(const Context& context, OffsetForLeaderEpochRequest request, Call call) {
     const broker::BrokerId self = context.broker.cluster().self;
+    const bool has_cluster_action = (call.asker.operations_on(Resource::kCluster) &
+                                     1 << static_cast<int>(Operation::kClusterAction)) != 0;
     auto answer = make_waiting_answer<OffsetForLeaderEpochResponse>(std::move(call));
     answer->response.topics.resize(request.topics.size());
     for (std::size_t t = 0; t < request.topics.size(); ++t) {
@@ -253,6 +254,7 @@ void handle(const Context& context, OffsetForLeaderEpochRequest request, Call ca
         answer->response.topics[t].name = asked.name;
         answer->response.topics[t].partitions.resize(asked.partitions.size());
         const bool may_see =
+            has_cluster_action ||
             answer->asker().may(Operation::kDescribe, Resource::kTopic, asked.name);
         for (std::size_t p = 0; p < asked.partitions.size(); ++p) {
             const EpochPlace place{answer, t, p};
