@@ -64,9 +64,7 @@ void ConnectionGroup::flush_later(Connection& connection) {
     if (std::exchange(connection.flush_is_due, true)) return;
     to_flush_.push_back(connection.shared_from_this());
     if (to_flush_.size() > 1) return;
-    loop_.post([weak = weak_from_this()] {
-        if (const auto self = weak.lock()) self->flush_all();
-    });
+    loop_.post_with_owner(shared_from_this(), [this] { flush_all(); });
 }
 
 void ConnectionGroup::flush_all() {

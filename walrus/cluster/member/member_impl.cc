@@ -391,13 +391,14 @@ void ClusterMember::Impl::tell(SegmentEffects& effects) {
     }
     if (std::exchange(state_replaced_, false)) watcher_.state_replaced();
     announce_partitions();
-    for (const cluster::TopicId topic : std::exchange(changed_topics_, {})) {
-        watcher_.topic_changed(topic);
-    }
+    if (!changed_topics_.empty())
+        for (const cluster::TopicId topic : std::exchange(changed_topics_, {}))
+            watcher_.topic_changed(topic);
     if (std::exchange(controller_changed_, false)) watcher_.controller_changed();
     if (!next_to_announce_) {
         for (const auto& answer : proposals_->take_decided()) answer();
-        for (const auto& answer : std::exchange(answers_, {})) answer();
+        if (!answers_.empty())
+            for (const auto& answer : std::exchange(answers_, {})) answer();
     }
     for (const SegmentEffects::Appended& append : effects.appended) append.done(append.result);
     for (const auto& answer : effects.answers) answer();

@@ -31,6 +31,7 @@ void RaftHost::ask_reads() {
 }
 
 void RaftHost::settle_reads() {
+    if (reads_.empty()) return;
     std::vector<std::function<void(Status)>> done;
     for (auto at = reads_.begin(); at != reads_.end();) {
         Reads& reads = at->second;

@@ -181,13 +181,13 @@ void SegmentHost::take_output(SegmentEffects& effects) {
         mover_->before_write(each.key);
         stores_.write(std::move(each));
     }
-    send(output.messages);
+    if (!output.messages.empty()) send(output.messages);
     touched_.insert(touched_.end(), output.readable.begin(), output.readable.end());
     for (const cluster::DiskRead& read : output.reads) read_for_peer(read);
     std::ranges::move(output.proposals, std::back_inserter(effects.proposals));
     std::ranges::move(output.between_shards, std::back_inserter(effects.between_shards));
-    answer(output.appends, effects);
-    answer(output.reads_done, effects);
+    if (!output.appends.empty()) answer(output.appends, effects);
+    if (!output.reads_done.empty()) answer(output.reads_done, effects);
     for (const cluster::SegmentKey& key : output.retired) readable_.erase(key);
     output.clear();
     spare_output_ = std::move(owned);
@@ -218,11 +218,11 @@ Status SegmentHost::check_stores() {
         mover_->cancel();
         node_->replicas_lost();
     }
-    full_stores_ = static_cast<std::size_t>(std::ranges::count_if(
-        stores_.online(), [](const StoreHost* host) { return host->store().out_of_space(); }));
+    full_stores_ = 0;
     has_full_disk_ = false;
     admissible_bytes_ = UINT64_MAX;
     for (const StoreHost* const host : stores_.online()) {
+        if (host->store().out_of_space()) ++full_stores_;
         if (host->store().budget().is_full())
             has_full_disk_ = true;
         else
@@ -426,7 +426,8 @@ void SegmentHost::answer(const std::vector<cluster::ReadDone>& dones, SegmentEff
 }
 
 void SegmentHost::note_readable(SegmentEffects& effects) {
-    std::ranges::sort(touched_);
+    if (touched_.empty()) return;
+    if (touched_.size() > 1) std::ranges::sort(touched_);
     touched_.erase(std::unique(touched_.begin(), touched_.end()), touched_.end());
     for (const cluster::SegmentKey& key : touched_) {
         const std::uint64_t length = readable_length(key);

@@ -28,6 +28,7 @@ void VersionUpgrade::tick(bool is_controller) {
             return propose(cluster::announce_version_support(parts_.self.node, support));
     }
     if (!is_controller) return;
+    if (state.target == state.current && state.current >= parts_.max_version) return;
     if (auto step = cluster::next_version_step(data)) propose(*std::move(step));
 }
 

@@ -153,6 +153,9 @@ void SegmentLeader::announce_high_watermark(Output& out) {
 }
 
 std::size_t SegmentLeader::window_index(std::uint64_t length) const {
+    // A replica that keeps up is at one end of the window.
+    if (window_.empty() || length <= window_[0].before.length) return 0;
+    if (length > window_[window_.size() - 1].before.length) return window_.size();
     const std::ranges::iota_view all(std::size_t{0}, window_.size());
     const auto at = std::ranges::lower_bound(
         all, length, {}, [&](std::size_t i) { return window_[i].before.length; });

@@ -75,7 +75,17 @@ std::optional<std::uint64_t> read_cgroup_memory_limit(const std::string& root) {
 std::optional<std::uint64_t> read_available_memory(const std::string& root) {
     OptionalLimit of_host = read_statistic(root + "/proc/meminfo", "MemAvailable:");
     if (of_host) *of_host *= 1024;
-    return lower_limit(of_host, lowest_of(find_cgroups("memory", root), cgroup_available));
+    // Parsing the mount table costs more than all the rest, and a process rarely changes its
+    // cgroup.
+    constexpr std::uint64_t kReadsPerSearch = 32;
+    thread_local std::vector<Cgroup> cgroups;
+    thread_local std::string searched_root;
+    thread_local std::uint64_t reads = 0;
+    if (reads++ % kReadsPerSearch == 0 || root != searched_root) {
+        cgroups = find_cgroups("memory", root);
+        searched_root = root;
+    }
+    return lower_limit(of_host, lowest_of(cgroups, cgroup_available));
 }
 
 MemoryLimits read_memory_limits() {

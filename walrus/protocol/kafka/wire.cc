@@ -51,8 +51,10 @@ Bytes Reader::take(std::size_t count) {
 
 template <class T>
 void Reader::integer(T& value) {
-    const Bytes bytes = take(sizeof(T));
-    value = bytes.empty() ? T{} : load_be<T>(bytes.data());
+    value = T{};
+    if (left_.size() < sizeof(T)) return fail(WireFault::kTruncated);
+    value = load_be<T>(left_.data());
+    left_ = left_.subspan(sizeof(T));
 }
 
 template void Reader::integer(std::int8_t&);
@@ -130,7 +132,7 @@ void Reader::field(Bytes& value) {
 void Reader::field(std::optional<std::string>& value) {
     const std::optional<Bytes> bytes = sized(2);
     value.reset();
-    if (bytes) value = std::string(as_text(*bytes));
+    if (bytes) value.emplace(as_text(*bytes));
 }
 
 void Reader::nullable(std::string& value) {
@@ -142,8 +144,9 @@ void Reader::field(std::optional<Bytes>& value) {
     value = sized(4);
 }
 
+// Inlining append() turns the copy into one store.
 template <class T>
-void Writer::integer(T value) {
+[[gnu::flatten]] void Writer::integer(T value) {
     std::byte raw[sizeof(T)];
     store_be(raw, value);
     out_.append(as_text(raw));
@@ -157,6 +160,7 @@ template void Writer::integer(std::uint16_t);
 template void Writer::integer(std::uint32_t);
 
 void Writer::uvarint(std::uint32_t value) {
+    if (value < 0x80) return out_.push_back(static_cast<char>(value));
     put_uvarint(out_, value);
 }
 
