@@ -84,13 +84,32 @@ void describe_cluster(const Context& context, MetadataDescription& response) {
 // waits this long for a successor, unless its leaders prove to be alive.
 constexpr std::uint64_t kNewsMs = 50;
 constexpr std::uint64_t kLookMs = 10;
-constexpr std::uint64_t kElectionMs = 500;
+constexpr std::uint64_t kElectionMs = OutageAges::kFailoverMs;
 
 using MetadataAnswer = std::shared_ptr<WaitingAnswer<MetadataDescription>>;
 
-bool has_no_leader(const MetadataDescription::Topic& topic) {
-    return std::ranges::any_of(topic.partitions,
-                               [](const auto& part) { return part.leader_id < 0; });
+// Returns true if the set of partitions without a leader has just changed in one of the topics.
+bool is_failing_over(const Context& context, const MetadataDescription& response) {
+    bool is_recent = false;
+    for (const MetadataDescription::Topic& topic : response.topics) {
+        std::uint64_t state = 0;
+        for (const auto& part : topic.partitions)
+            if (part.leader_id < 0)
+                state += (static_cast<std::uint64_t>(part.index + 1) << 32) +
+                         static_cast<std::uint32_t>(part.leader_epoch);
+        if (state != 0)
+            is_recent |= context.outages->is_recent(topic.name, state, context.loop.now_ms());
+        else if (!topic.partitions.empty())
+            context.outages->end(topic.name);
+    }
+    return is_recent;
+}
+
+// Returns true if the cluster has just lost its controller.  No topic has the empty name.
+bool is_electing(const Context& context, const MetadataDescription& response) {
+    if (response.controller_id < 0) return context.outages->is_recent("", 0, context.loop.now_ms());
+    context.outages->end("");
+    return false;
 }
 
 // So many partitions are described in one iteration of the event loop.
@@ -126,7 +145,7 @@ void look_again(const Context& context, const MetadataAnswer& answer, std::uint6
         const std::vector<MetadataDescription::Topic>& topics = answer->response.topics;
         const std::int32_t controller = answer->response.controller_id;
         describe_cluster(context, answer->response);
-        const bool is_electing = answer->response.controller_id < 0;
+        const bool awaits_controller = is_electing(context, answer->response);
         if (context.loop.now_ms() >= until_ms) return;
         // Describing many partitions again and again would slow down the failover itself.
         constexpr std::size_t kPartitionsPerMs = 100;
@@ -134,9 +153,9 @@ void look_again(const Context& context, const MetadataAnswer& answer, std::uint6
         for (const MetadataDescription::Topic& topic : topics)
             partitions += topic.partitions.size();
         const std::uint64_t pause_ms = std::min(partitions / kPartitionsPerMs, kElectionMs);
-        if (!is_electing && answer->response.controller_id != controller)
+        if (answer->response.controller_id >= 0 && answer->response.controller_id != controller)
             look_again(context, answer, std::max(kNewsMs, pause_ms), until_ms);
-        else if (is_electing || std::ranges::any_of(topics, has_no_leader))
+        else if (is_failing_over(context, answer->response) || awaits_controller)
             look_again(context, answer, std::max(kLookMs, pause_ms), until_ms);
     };
     context.loop.after_ms(after_ms, [context, answer, refresh, decide] {
@@ -152,7 +171,9 @@ void await_leaders(const Context& context, const MetadataAnswer& answer) {
     for (const MetadataDescription::Topic& topic : answer->response.topics)
         for (const auto& partition : topic.partitions)
             if (partition.leader_id != cluster.self) leaders.insert(partition.leader_id);
-    if (!cluster.metadata || leaders.empty()) return;
+    const bool has_lost_quorum = !is_electing(context, answer->response) && cluster.controller < 0;
+    if (!is_failing_over(context, answer->response)) leaders.erase(-1);
+    if (!cluster.metadata || leaders.empty() || has_lost_quorum) return;
     context.broker.confirm_leaders(
         std::move(leaders), [context, answer, asked_ms = context.loop.now_ms()](bool are_alive) {
             if (context.alive.expired()) return;

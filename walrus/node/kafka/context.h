@@ -9,6 +9,7 @@
 
 #include "walrus/node/access/caller.h"
 #include "walrus/node/kafka/errors.h"
+#include "walrus/node/kafka/outage_ages.h"
 #include "walrus/node/kafka/service.h"
 #include "walrus/protocol/kafka/frame.h"
 
@@ -23,6 +24,7 @@ struct Context {
     std::weak_ptr<const void> alive = {};  // For timers: the service, and so the rest, is there.
     Guard* guard = nullptr;
     const Listener* listener = nullptr;  // Null: kafka_port.
+    std::shared_ptr<OutageAges> outages = std::make_shared<OutageAges>();
 };
 
 // Who asks.

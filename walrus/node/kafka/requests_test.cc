@@ -159,6 +159,24 @@ TEST_F(RequestsTest, WhoLeadsElsewhereIsToldWhenASuccessorHadTimeToCome) {
               ErrorCode::kLeaderNotAvailable);
 }
 
+TEST_F(RequestsTest, MetadataWaitsOnlyAtTheBeginningOfEachOutage) {
+    MetadataRequest request;
+    request.topics = {{{"t"}}};
+    for (const bool loses_controller : {false, false, true, true}) {
+        broker.probe("t", 0).leader = loses_controller ? 2 : -1;
+        broker.controller = loses_controller ? -1 : 1;
+        const std::uint64_t first = ask(7, request);
+        advance_ms(300);
+        EXPECT_FALSE(answered(first));
+        advance_ms(300);
+        EXPECT_TRUE(answered(first));
+        EXPECT_TRUE(answered(ask(7, request)));
+
+        broker.probe("t", 0).leader = broker.controller = 1;
+        EXPECT_TRUE(answered(ask(7, request)));
+    }
+}
+
 TEST_F(RequestsTest, ALeaderThatDiedAsTheControllerIsNotToldDuringTheElection) {
     MetadataRequest request;
     request.topics = {{{"t"}}};
