@@ -32,11 +32,18 @@ while [[ $# -gt 0 ]]; do
     shift
 done
 
+# With --scenario or an option of `walrus-harness run`, --published only writes bundles: those of
+# the three main comparisons and of the given scenarios.
+customized=${#scenarios[@]}
+for option in "${options[@]}"; do
+    [[ $option != -* || $option =~ ^--(part|list|again|pages|build|data)(=|$) ]] || customized=1
+done
+if $published && ((customized > 0)); then
+    scenarios+=(scenarios/compare/{usual-one-broker,usual-three-brokers,engine-long}.toml)
+    options=(--out results/reference --keep-disturbed --gate-budget 10s "${options[@]}")
+    published=false
+fi
 if $published; then
-    if [[ ${#scenarios[@]} -gt 0 ]]; then
-        echo "compare.sh: --published selects its scenarios with --part, not --scenario" >&2
-        exit 2
-    fi
     publish=(python3 -B scripts/publish_results.py "${options[@]}")
     if [[ " ${options[*]} " =~ \ --(build|list)[\ =] ]]; then exec "${publish[@]}"; fi
     "${publish[@]}" --list
