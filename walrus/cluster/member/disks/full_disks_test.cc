@@ -136,6 +136,52 @@ TEST_F(FullDisksTest, AFullDiskBlocksOnlyItsPartitionsAndGetsNoNewOnes) {
     members_.kill(3);
 }
 
+// The second disk is low with 201 to 211 MiB available.
+class SmallDiskTest : public FullDisksTest {
+protected:
+    void TearDown() override { members_.kill(1); }
+
+    // The measurement of the start finds `first_mib` free, and the later ones find `later_mib`.
+    void start(std::uint64_t first_mib, std::uint64_t later_mib) {
+        members_.defaults().extra_directories = {"second"};
+        members_.defaults().disk_reserve_bytes = 200 << 20;
+        members_.node(1).options.disk_space = [this](const std::string& directory) {
+            return env::DiskSpace{directory.starts_with("second") ? free_mib_ << 20 : 1 << 30,
+                                  1 << 30};
+        };
+        free_mib_ = first_mib;
+        ASSERT_TRUE(members_.bootstrap(1));
+        ASSERT_TRUE(members_.start(1));
+        free_mib_ = later_mib;
+        ASSERT_TRUE(members_.wait_for_live(1));
+        members_.run_for(1'000);
+    }
+    bool gets_a_partition() {
+        const cluster::TopicId a = members_.create_topic(1, "a", single_config());
+        const cluster::TopicId b = members_.create_topic(1, "b", single_config());
+        return members_[1].locate(a).directory == 1U || members_[1].locate(b).directory == 1U;
+    }
+
+    std::uint64_t free_mib_ = 0;
+};
+
+TEST_F(SmallDiskTest, ItGetsPartitionsAfterAFirstMeasurementThatWasTooLow) {
+    start(199, 205);
+    EXPECT_TRUE(gets_a_partition());
+}
+
+TEST_F(SmallDiskTest, ItGetsPartitionsAfterAFirstMeasurementThatWasTooHigh) {
+    start(213, 205);
+    EXPECT_TRUE(gets_a_partition());
+}
+
+TEST_F(SmallDiskTest, ADiskThatBecomesLowLaterGetsNone) {
+    start(220, 220);
+    free_mib_ = 205;
+    members_.run_for(1'000);
+    EXPECT_FALSE(gets_a_partition());
+}
+
 // Broker 1 leads, and broker 3 is full and lacks more records than its reserve can take.
 class FullFollowerTest : public FullDisksTest {
 protected:

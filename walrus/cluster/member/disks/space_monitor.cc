@@ -28,6 +28,7 @@ SpaceMonitor::SpaceMonitor(const Parts& parts) : parts_(parts) {
         const std::string& directory = store(number).options().directory;
         ReserveFile(parts_.options, directory).maintain(metadata_bytes(number));
         store(number).wals().measure([&] { return parts_.options.disk_space(directory); }, true);
+        disks_[number].is_new = store(number).usage().replicas == 0;
         update_level(number, disks_[number]);
     }
 }
@@ -80,16 +81,24 @@ void SpaceMonitor::measure(std::uint32_t number, Disk& disk) {
     });
 }
 
+// A very small disk is low from the start, and would never get a partition.  The measurement of the
+// start may miss a whole WAL file that is being allocated, so the next one decides.
+void SpaceMonitor::update_placement(std::uint32_t number, Disk& disk) {
+    const replica_store::DiskBalance balance = store(number).budget().balance();
+    const bool is_only_small =
+        disk.is_new && (disk.measured_tick == 0 ? balance.available_bytes >= balance.reserve_bytes
+                                                : disk.level == DiskLevel::kLow);
+    parts_.placement.set_disk_level(number, is_only_small ? DiskLevel::kOk : disk.level);
+    if (disk.measured_tick != 0) disk.is_new = false;
+}
+
 bool SpaceMonitor::update_level(std::uint32_t number, Disk& disk) {
     const DiskLevel before = std::exchange(disk.level, store(number).budget().level());
+    if (disk.level != before || disk.is_new) update_placement(number, disk);
     if (disk.level == before) return false;
     if (number == 0) parts_.raft.set_low_on_space(disk.level != DiskLevel::kOk);
     const std::string& directory = store(number).options().directory;
     const replica_store::DiskBalance balance = store(number).budget().balance();
-    // A very small disk is low from the start, and would never get a partition.
-    const bool is_only_small =
-        disk.level == DiskLevel::kLow && ticks_ == 0 && store(number).usage().replicas == 0;
-    parts_.placement.set_disk_level(number, is_only_small ? DiskLevel::kOk : disk.level);
     if (before == DiskLevel::kOk)
         log(LogLevel::kWarn,
             fmt::format(

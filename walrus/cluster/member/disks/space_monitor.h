@@ -34,6 +34,8 @@ private:
     struct Disk {
         replica_store::DiskLevel level = replica_store::DiskLevel::kOk;
         bool accepts_compaction = true;
+        // The store started without replicas, and has only the measurement of the start.
+        bool is_new = false;
         bool is_measuring = false;
         std::uint64_t measured_tick = 0;
         std::uint64_t maintained_tick = 0;  // The tick at which the reserve file was checked.
@@ -43,6 +45,8 @@ private:
     void measure(std::uint32_t number, Disk& disk);
     // Logs and passes on a new level of the store's disk.  Returns false if it has not changed.
     bool update_level(std::uint32_t number, Disk& disk);
+    // Tells the placement of partitions how much space the store's disk has.
+    void update_placement(std::uint32_t number, Disk& disk);
     // Gives the empty WAL files of its disk to a metadata log that stays without space.
     void unblock_metadata_log();
     cluster::DiskReport make_report() const;
