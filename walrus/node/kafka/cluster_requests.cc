@@ -164,8 +164,15 @@ void look_again(const Context& context, const MetadataAnswer& answer, std::uint6
     });
 }
 
+std::uint64_t applied_metadata_index(const Context& context) {
+    const broker::ClusterDescription cluster = context.broker.cluster();
+    return cluster.metadata ? cluster.metadata->applied_index : 0;
+}
+
 // Holds a response that names other leaders until they are confirmed or may have been replaced.
-void await_leaders(const Context& context, const MetadataAnswer& answer) {
+// Its description began at `described_index` of the metadata log.
+void await_leaders(const Context& context, const MetadataAnswer& answer,
+                   std::uint64_t described_index) {
     const broker::ClusterDescription cluster = context.broker.cluster();
     std::set<broker::BrokerId> leaders;
     for (const MetadataDescription::Topic& topic : answer->response.topics)
@@ -174,9 +181,13 @@ void await_leaders(const Context& context, const MetadataAnswer& answer) {
     const bool has_lost_quorum = !is_electing(context, answer->response) && cluster.controller < 0;
     if (!is_failing_over(context, answer->response)) leaders.erase(-1);
     if (!cluster.metadata || leaders.empty() || has_lost_quorum) return;
+    const bool is_settled = cluster.controller >= 0 && !leaders.contains(-1);
     context.broker.confirm_leaders(
-        std::move(leaders), [context, answer, asked_ms = context.loop.now_ms()](bool are_alive) {
+        std::move(leaders), [context, answer, described_index, is_settled,
+                             asked_ms = context.loop.now_ms()](bool are_alive) {
             if (context.alive.expired()) return;
+            if (are_alive && is_settled && applied_metadata_index(context) == described_index)
+                return;
             const std::uint64_t waited_ms = std::min(context.loop.now_ms() - asked_ms, kNewsMs);
             look_again(context, answer, are_alive ? 0 : kNewsMs - waited_ms,
                        asked_ms + kElectionMs);
@@ -331,9 +342,10 @@ void handle(const Context& context, MetadataRequest request, Call call) {
         describe_asked(context, answer, *asked, i);
         return answer->response.topics[i].partitions.size();
     };
-    visit_in_steps(context, 0, names.size(), describe, [context, answer, asked] {
+    const std::uint64_t index = applied_metadata_index(context);
+    visit_in_steps(context, 0, names.size(), describe, [context, answer, asked, index] {
         describe_cluster(context, answer->response);
-        if (asked->topics) await_leaders(context, answer);
+        if (asked->topics) await_leaders(context, answer, index);
     });
 }
 
