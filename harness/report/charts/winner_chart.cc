@@ -297,7 +297,7 @@ std::string winner_svg(std::span<const RunResult> results) {
         bar.mark = {.title = bar.mark.title.substr(0, bar.mark.title.find('\n'))};
     std::vector<std::string> notes = {kWinnerScale};
     const std::size_t hidden =
-        std::erase_if(bars, [](const WinnerBar& bar) { return bar.judgement == Judgement::kNone; });
+        std::erase_if(bars, [](const WinnerBar& bar) { return !bar.is_drawn(); });
     if (hidden > 0) {
         notes.push_back(fmt::format(
             "Not shown: {} comparison{} without a verdict. The report gives the reason.", hidden,

@@ -71,6 +71,13 @@ TEST_F(FairRatiosTest, ThePictureShowsOnlyVerdictsAndNeedsNoBrowser) {
     EXPECT_THAT(picture, Not(HasSubstr("var(")));
 }
 
+TEST_F(FairRatiosTest, ThePictureLeavesOutAnUnclearDifference) {
+    result = sample_result(5);
+    std::swap(ours()[0].write.records, theirs()[0].write.records);
+    ASSERT_EQ(compared().judgement, Judgement::kUnclear);
+    EXPECT_THAT(winner_svg({&result, 1}), HasSubstr("1 comparison without a verdict"));
+}
+
 TEST_F(FairRatiosTest, ReportsPrintTheQuotientAndTheKeyRatioStaysTheMedianOfTheRounds) {
     result = sample_result(3);
     const std::vector<std::uint64_t> our_records = {200, 300, 800};
