@@ -65,9 +65,10 @@ PARTS = (
     single("compare/everyday", 12, "--row *beside*", "isolation"),
     single("compare/engine-long", 6),
     single("compare/usual-three-brokers", 8),
-    # At this rate, the WAL rewrite has a cycle of 28 s.  Disk traffic needs no warm JVM.
+    # At this rate, the WAL rewrite has a cycle of 28 s.  The first two files are rewritten
+    # together, which must not fall into the window.  Disk traffic needs no warm JVM.
     single("compare/usual-one-broker", 6, "--row latency*Java* --repetitions 1 "
-           "--set row.*.workload.warmup=56s --set row.*.workload.duration=84s "
+           "--set row.*.workload.warmup=84s --set row.*.workload.duration=84s "
            "--set system.*.settings.warm_up=0s", "disk-traffic"),
     single("capacity/controller", 3),
     Part("share-groups", 12, (benchmark("compare/share-groups", "--row unsynced"),)),
