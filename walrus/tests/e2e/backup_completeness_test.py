@@ -8,6 +8,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
+from lib.catching_up import await_current_metadata
 from lib.fake_kafka import FakeKafka
 from lib.kafka_wire import crc32c
 from lib.one_and_three import Served, on_one_and_three, run_tests, start_cluster
@@ -97,7 +98,9 @@ class ReplicationFactor(Served):
         self.directory = self.enterContext(tempfile.TemporaryDirectory())
 
     def restored_factor(self, topic: str) -> str:
+        await_current_metadata(self.servers)
         cli(self.servers[0], "restore", self.directory, "--topics", topic)
+        await_current_metadata(self.servers)
         configs = json.loads(cli(self.servers[0], "-o", "json", "topics", "config", topic).stdout)
         return next(c["value"] for c in configs if c["name"] == "walrus.replication.factor")
 
@@ -111,6 +114,7 @@ class ReplicationFactor(Served):
         self.until("three voters", lambda: len(json.loads(
             cli(first, "-o", "json", "cluster", "status").stdout)["metadata"]["voters"]) == 3)
         cli(first, "topics", "create", "orders", "-r", "3", "-c", "walrus.segment.records=2")
+        await_current_metadata(self.servers)
         cli(first, "groups", "reset", "billing", "orders", "--to", "beginning")
         self.servers[2].kill()
 
@@ -159,6 +163,7 @@ class ReplicationFactor(Served):
                                        "configs": {"cleanup.policy": "archive"},
                                        "partitions": [empty]}]})
         self.assertIn("no limit applies", cli(self.servers[0], "restore", self.directory).stderr)
+        await_current_metadata(self.servers)
         self.until("unlimited retention", lambda: re.search(
             r"(?m)^retention.ms +-1", cli(self.servers[0], "topics", "config", "odd").stdout))
 

@@ -18,6 +18,7 @@ from confluent_kafka import Producer
 from kafka import KafkaAdminClient, KafkaConsumer, OffsetAndMetadata
 from kafka import TopicPartition as Place
 
+from lib.catching_up import await_current_metadata, await_readable
 from lib.kafka_wire import Wire, crc32c, text
 from lib.one_and_three import TOLERATE_PAUSES, on_one_and_three, run_tests, start_cluster
 from lib.walrusd_process import PATIENCE_S, Walrusd
@@ -37,6 +38,9 @@ def cli(servers: list[Walrusd], *arguments: str) -> subprocess.CompletedProcess:
 
 def records(servers: list[Walrusd], topic: str, partitions: int) -> list[list[dict]]:
     """Returns everything that a consumer gets from each partition."""
+    await_current_metadata(servers)
+    for partition in range(partitions):
+        await_readable(servers[0].kafka, topic, partition)
     read = subprocess.run(["kcat", "-b", ",".join(server.kafka for server in servers), "-t", topic,
                            "-CJe", "-X", "check.crcs=true", "-X", "fetch.wait.max.ms=10"],
                           capture_output=True, timeout=2 * PATIENCE_S)
@@ -202,7 +206,7 @@ class Backup:
         with Wire(self.servers[0].kafka) as client:
             self.until("its end", lambda: client.create_topic(topic, 1, {"retention.ms": "-1"}) ==
                        (0, None))
-        self.until("a leader", lambda: self.leader(topic))
+        await_current_metadata(self.servers)
         self.write(topic, 150, codec="gzip")
         second = self.backup()
         self.assertNotIn(gone, second["topics"])
@@ -294,6 +298,7 @@ class Backup:
         self.backup()
         self.restore(first, last)
         self.run_cli(self.others, "topics", "alter", last, "-c", self.mark())
+        await_current_metadata(self.others)
         self.restore(first, last)
         self.assert_same(first)
         self.assert_same(last)

@@ -7,8 +7,9 @@ import struct
 import subprocess
 import unittest
 
+from lib.catching_up import await_current_metadata
 from lib.kafka_wire import Wire, text
-from lib.one_and_three import SMALL
+from lib.one_and_three import SMALL, TOLERATE_PAUSES
 from lib.server_case import ServerCase
 from lib.waiting import PATIENCE_S, until
 from lib.walrusd_process import Walrusd
@@ -19,6 +20,8 @@ EAGER = ("--monitor-check-ms=200",)
 
 
 class ClusterCase(ServerCase):
+    node_flags: tuple[str, ...] = (TOLERATE_PAUSES,)
+
     def setUp(self) -> None:
         super().setUp()
         self.nodes: dict[int, Walrusd] = {}
@@ -27,6 +30,7 @@ class ClusterCase(ServerCase):
             self.start_node(number)
         until("three voters", lambda: self.json(
             "cluster", "status")["metadata"]["voters"] == [1, 2, 3])
+        await_current_metadata(self.nodes.values())
 
     def start_node(self, number: int, *flags: str) -> None:
         """Begins a cluster, or joins by the command that `cluster add` shows."""
@@ -34,7 +38,7 @@ class ClusterCase(ServerCase):
             command = self.json("cluster", "add", str(number))["command"].split()
             self.assertEqual(command[0], "walrusd")
             flags = tuple(command[1:])
-        self.nodes[number] = self.start("--raft-port=0", *SMALL, *EAGER, *flags)
+        self.nodes[number] = self.start("--raft-port=0", *SMALL, *EAGER, *self.node_flags, *flags)
 
     def kill(self, number: int) -> None:
         self.nodes.pop(number).kill()
@@ -67,6 +71,7 @@ class Looking(ClusterCase):
     def test_every_node_shows_the_same_cluster(self) -> None:
         self.cli("topics", "create", "logs", "-r", "3")
         self.cli("put", "logs", "one")
+        await_current_metadata(self.nodes.values())
         for number in self.nodes:
             status = self.json("cluster", "status", at=number)
             self.assertEqual((status["self"], status["live_nodes"], status["topics"]),
@@ -232,6 +237,8 @@ class Changing(ClusterCase):
 
 
 class GivingUp(ClusterCase):
+    node_flags = ()  # A failover is reported as stuck only after the session timeout.
+
     def setUp(self) -> None:
         super().setUp()
         self.cli("topics", "create", "single", "-r", "1")

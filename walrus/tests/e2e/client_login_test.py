@@ -9,6 +9,7 @@ import sys
 import tempfile
 from pathlib import Path
 
+from lib.catching_up import KCAT_FROM_START
 from lib.certificates import Authority
 from lib.one_and_three import on_one_and_three, run_tests
 from lib.walrusd_process import PATIENCE_S
@@ -66,18 +67,25 @@ class ClientLogin:
             certificate, key = self.authority.issue("client")
             options += [f"ssl.certificate.location={certificate}", f"ssl.key.location={key}"]
         flags = [flag for option in options for flag in ("-X", option)]
-        return subprocess.run(["kcat", "-b", self.bootstrap, "-m", "1", *flags, *arguments], input=text,
-                              capture_output=True, text=True, timeout=PATIENCE_S)
+        return subprocess.run(["kcat", "-b", self.bootstrap, "-m", "30", *flags, *arguments],
+                              input=text, capture_output=True, text=True, timeout=PATIENCE_S)
+
+    def await_listed(self, topic: str, **client) -> None:
+        """Waits until every broker lists the topic, because kcat exits if a topic is unknown."""
+        for server in self.servers:
+            self.until(f"topic {topic} at {server.kafka}", lambda: f'topic "{topic}"' in self.kcat(
+                "-L", "-b", server.kafka, **client).stdout)
 
     def assert_served(self, **client) -> None:
         text = f"line for {client}"
         done = self.kcat("-P", "-t", "logins", text=text + "\n", **client)
         self.assertEqual(done.returncode, 0, done.stderr)
+        self.await_listed("logins", **client)
         done = self.kcat("-C", "-t", "logins", "-o", "-1", "-e", "-q", **client)
         self.assertEqual(done.stdout, text + "\n", done.stderr)
 
     def assert_refused(self, **client) -> str:
-        done = self.kcat("-L", **client)
+        done = self.kcat("-L", "-m", "1", **client)
         self.assertNotEqual(done.returncode, 0, done.stdout)
         return done.stderr
 
@@ -86,9 +94,9 @@ class ClientLogin:
         self.assert_served(user=("bob", "b"), mechanism="SCRAM-SHA-512", tls=True)
         self.assert_refused()
         told = "the user or the password is wrong"
-        self.assertIn(told, self.assert_refused(user=("alice", "wonderland")))
-        self.assertIn(told, self.assert_refused(user=("mallory", "wonder land")))
-        self.assertIn(told, self.assert_refused(user=("bob", "b")), "another mechanism's secret")
+        # Bob's credential is for another mechanism.  kcat can time out before the reason arrives.
+        for user in (("alice", "wonderland"), ("mallory", "wonder land"), ("bob", "b")):
+            self.until(f"the reason for {user}", lambda: told in self.assert_refused(user=user))
         self.assert_refused(user=("bob", "b"), mechanism="PLAIN")
         log = "".join(server.log() for server in self.servers)
         self.assertIn("sent a request before it authenticated", log)
@@ -130,8 +138,9 @@ class ClientLogin:
         try:
             done = self.kcat("-P", "-t", "shared", text="one\n", user=alice)
             self.assertEqual(done.returncode, 0, done.stderr)
+            self.await_listed("shared", user=alice)
             sha512 = {"user": bob, "mechanism": "SCRAM-SHA-512"}
-            done = self.kcat("-C", "-t", "shared", "-e", "-q", **sha512)
+            done = self.kcat("-C", "-t", "shared", *KCAT_FROM_START, "-e", "-q", **sha512)
             self.assertEqual(done.stdout, "one\n", done.stderr)
             done = self.kcat("-P", "-t", "shared", text="two\n", **sha512)
             self.assertIn("authorization failed", done.stderr)

@@ -107,6 +107,7 @@ class ClientTls:
         done = self.kcat("-P", "-t", topic, "-X", "batch.size=400000", trusts=self.ours,
                          text="\n".join(lines) + "\n")
         self.assertEqual(done.returncode, 0, done.stderr)
+        self.await_readable(topic)
         done = self.kcat("-C", "-t", topic, "-e", "-q", trusts=self.ours)
         self.assertEqual(done.stdout.splitlines(), lines)
 

@@ -12,7 +12,8 @@ import unittest
 import urllib.error
 import urllib.request
 
-from lib.one_and_three import SMALL
+from lib.catching_up import await_current_metadata
+from lib.one_and_three import SMALL, TOLERATE_PAUSES
 from lib.ports import free_port
 from lib.server_case import ClusterCase
 from lib.text_client import TextClient
@@ -21,6 +22,8 @@ from lib.walrusd_process import ANY_PORTS, run_walrusd
 
 
 class Serving(ClusterCase):
+    node_flags = (TOLERATE_PAUSES,)
+
     def voters(self, client: TextClient) -> list:
         return json.loads(client.ask("METRICS"))["membership_config"]["membership"]["configs"]
 
@@ -50,6 +53,7 @@ class Serving(ClusterCase):
             until("three voters", lambda: self.voters(three) == [[1, 2, 3]])
             until("a leader that knows all of them to have the log",
                   lambda: any(map(self.knows_log_of_all, (one, two, three))))
+        await_current_metadata(self.nodes.values())
         self.check_admin()
         for number in (3, 2, 1):
             self.assertEqual(self.nodes[number].end(), 0)
@@ -186,7 +190,8 @@ class Refusing(ClusterCase):
         self.three()
         self.nodes[3].end()
         copy = os.path.join(self.directory, "copy")
-        shutil.copytree(self.data_dir, copy)
+        # The running brokers can rename or delete their files during a copy.
+        shutil.copytree(os.path.join(self.data_dir, "node_3"), os.path.join(copy, "node_3"))
         self.node(3)
         port = free_port()
         result = run_walrusd(f"--data-dir={copy}", *ANY_PORTS, f"--raft-port={port}", *SMALL,
@@ -198,6 +203,8 @@ class Refusing(ClusterCase):
 
 class Operating(ClusterCase):
     """The verbs of operators, over HTTP, from any node."""
+
+    node_flags = (TOLERATE_PAUSES,)
 
     def other(self, number: int) -> int:
         return next(n for n in self.nodes if n != number)

@@ -77,6 +77,7 @@ class CompactedTopics:
         record = spanning(batch_of((b"key", b"value")), GAP)
         with self.wire(topic) as client:
             self.write(client, topic, *[EMPTY] * 3, record, *[EMPTY] * 3, record, EMPTY)
+            self.await_readable(topic)
             expected = {0: 3 * GAP, GAP + 5: 3 * GAP, 3 * GAP: 3 * GAP, 3 * GAP + 1: 7 * GAP,
                         7 * GAP - 1: 7 * GAP}
             for offset, first in expected.items():
@@ -92,12 +93,15 @@ class CompactedTopics:
         topic = self.topic(walrus_accept_gaps="true")
         with self.wire(topic) as client:
             self.write(client, topic, batch_of((b"key", b"value")), *[EMPTY] * 3)
+            self.await_readable(topic)
             began = time.monotonic()
             batches = fetch_batches(client, topic, 1, wait_ms=300)
-            self.assertGreater(time.monotonic() - began, 0.3)
+            # The broker rounds the start of the wait down to a millisecond.
+            self.assertGreater(time.monotonic() - began, 0.299)
             self.assertEqual([batch[:3] for batch in batches], [(1, 3 * GAP, 0)])
             self.assertEqual(self.read_to_end(topic), [b"key"])
             self.write(client, topic, batch_of((b"new", b"value")))
+            self.await_readable(topic)
             self.assertEqual([batch[:3] for batch in fetch_batches(client, topic, 1)],
                              [(3 * GAP + 1, 3 * GAP + 1, 1)])
 
@@ -116,6 +120,7 @@ class CompactedTopics:
             self.wait_for_compaction(client, topic, 104)
             self.until("the tombstone expires", lambda: self.read_to_end(topic) == [b"kept"])
             self.write(client, topic, batch_of((b"new", b"1")))
+            self.await_readable(topic)
             for committed in (False, True):
                 batches = fetch_batches(client, topic, 1, committed=committed)
                 self.assertEqual([batch.records for batch in batches], [1])

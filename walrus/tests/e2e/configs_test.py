@@ -172,6 +172,7 @@ class Configs:
         with self.wire(topic) as client:
             before_ms = time.time_ns() // 1_000_000
             self.assertEqual(client.produce(topic, batch(b"x"))[0], 0)
+            self.await_readable(topic)
             error, records = client.fetch(topic, 0)
         self.assertEqual(error, 0)
         self.assertGreaterEqual(struct.unpack_from(">q", records, 35)[0], before_ms)

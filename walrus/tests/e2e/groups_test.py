@@ -11,6 +11,7 @@ FETCH, OFFSET_COMMIT, OFFSET_FETCH, LIST = 1, 8, 9, 16
 DELETE_GROUPS, OFFSET_DELETE = 42, 47
 
 UNKNOWN_MEMBER_ID, INVALID_SESSION_TIMEOUT, MEMBER_ID_REQUIRED = 25, 26, 79
+REBALANCE_IN_PROGRESS = 27
 TRY_AGAIN = (14, 15, 16)  # The coordinator is new, or another node.
 HOURS_MS = 1_800_000  # Longer than a test waits; the most that a session may last.
 
@@ -95,8 +96,12 @@ class Groups(WithGroups):
 
     def test_static_members_that_restart_disturb_nobody_not_even_the_leader(self) -> None:
         members = {name: self.member("static", name) for name in "ab"}
-        for member in members.values():
-            member.ask_to_join()
+        # Two joins in a row would share a generation only within the initial rebalance delay.
+        members["a"].join()
+        members["a"].sync()
+        members["b"].ask_to_join()
+        self.until("a rebalance", lambda: members["a"].heartbeat() == REBALANCE_IN_PROGRESS)
+        members["a"].ask_to_join()
         for member in members.values():
             self.assertEqual(member.joined(), 0)
         leader = next(m for m in members.values() if m.id == m.leader)

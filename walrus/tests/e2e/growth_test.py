@@ -12,7 +12,7 @@ from pathlib import Path
 from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 
 from lib.committed import committed_offset
-from lib.one_and_three import SMALL, Served, start_cluster
+from lib.one_and_three import SMALL, Served, await_voters, start_cluster
 from lib.ports import free_port
 from lib.walrusd_process import PATIENCE_S, Walrusd
 
@@ -115,6 +115,8 @@ class Growth(Served):
         for topic in topics:
             self.until(f"copies of {topic}", lambda name=topic:
                        self.has_copies(first, name, {1, 2, 3}))
+        for server in self.servers:
+            await_voters(server, 3, PATIENCE_S)
         first.kill()
 
 

@@ -98,6 +98,8 @@ class KcatTest(unittest.TestCase):
     def test_every_kind_of_acks(self):
         for acks in ("0", "1", "all"):
             self.produce(f"acks-{acks}", ["one", "two"], "-X", f"acks={acks}")
+            if acks == "0":  # The producer can exit before the broker has stored the records.
+                self.kcat("-C", "-t", "acks-0", "-c", "2")
             self.assertEqual(self.consume(f"acks-{acks}"), ["one", "two"])
 
     def test_an_idempotent_producer(self):

@@ -80,6 +80,8 @@ class Limits:
                 client.ask(PRODUCE, 3, struct.pack(">hhi", -1, -1, 30_000) +
                            partitions(topic, [struct.pack(">i", len(one)) + one] * count))
                 client.produce(topic, batch(bytes(300_000)))  # A log reads on as far as that.
+        for partition in range(count):
+            self.await_readable(topic, partition)
         found = 0
         for server in self.servers:
             with Wire(server.kafka) as client:

@@ -7,7 +7,7 @@ import struct
 
 from lib.committed import read
 from lib.kafka_wire import Wire
-from lib.one_and_three import Served, run_tests, start_cluster
+from lib.one_and_three import TOLERATE_PAUSES, Served, await_voters, run_tests, start_cluster
 from lib.partition_requests import (LATEST, Replicas, alter_configs, append, describe_replicas,
                                     list_offset)
 from lib.record_batches import batch_at
@@ -35,9 +35,10 @@ class DeadBrokers(Served):
         pass
 
     def setUp(self) -> None:
-        self.servers = start_cluster(os.environ["WALRUSD"], 3)
+        self.servers = start_cluster(os.environ["WALRUSD"], 3, TOLERATE_PAUSES)
         for server in self.servers:
             self.addCleanup(server.close)
+        await_voters(self.servers[0], 3, PATIENCE_S)
 
     def replicated_topic(self, **configs: str) -> tuple[str, int, list[int]]:
         """Returns a topic with one record on three replicas, its leader and its followers."""

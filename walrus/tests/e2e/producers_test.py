@@ -51,7 +51,7 @@ class Producers:
             for server in self.servers:
                 self.until("its end", lambda at=server.kafka: self.is_unknown(at, topic))
             self.assertEqual(client.create_topic(topic), (NO_ERROR, None))
-        self.until("a leader", lambda: self.leader(topic))
+        self.await_known(topic)
 
     def is_unknown(self, address: str, topic: str) -> bool:
         with Wire(address) as client:
@@ -67,6 +67,7 @@ class Producers:
                     refused = client.produce(topic, seal(wrong, 2, START, START, codec=codec))[0]
                     self.assertEqual(refused, INVALID_RECORD, (wrong, codec))
             self.assertEqual(client.produce(topic, seal(good, 2, START, START)), (NO_ERROR, 0))
+            self.await_readable(topic)
             self.assertEqual(client.fetch(topic, 0)[1][61:], good)
 
     def test_a_small_batch_that_expands_without_end_is_refused(self) -> None:
@@ -112,10 +113,9 @@ class Producers:
             if life == "first":
                 self.recreate(topic)
                 # A client that asked while the topic was gone takes no records until it asks again.
-                for server in self.servers:
-                    self.until("its return", lambda at=server.kafka: not self.is_unknown(at, topic))
                 producer.list_topics(topic, 60)
         with self.wire(topic) as client:
+            self.await_readable(topic)
             self.assertEqual(client.fetch(topic, 0)[1].count(b"second"), 3)
 
 

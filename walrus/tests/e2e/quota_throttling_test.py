@@ -39,6 +39,7 @@ class QuotaThrottling:
         topic = self.topic()
         with self.wire(topic) as client:
             self.until("an append", lambda: client.produce(topic, RECORDS)[0] == 0)
+            self.await_readable(topic)
             self.set_quota(client, "consumer_byte_rate")
             began = time.monotonic()
             response = client.ask(FETCH, 4, fetch(topic, 0))

@@ -12,12 +12,15 @@ from confluent_kafka import Consumer, Producer, TopicPartition
 from kafka import KafkaAdminClient
 
 from lib.kafka_wire import Wire, batch
+from lib.one_and_three import TOLERATE_PAUSES
 from lib.server_case import ClusterCase
 from lib.session_fetch import Session
 from lib.waiting import PATIENCE_S, until
 
 
 class RackCase(ClusterCase):
+    node_flags = (TOLERATE_PAUSES,)
+
     def start_in(self, racks):
         self.racks = dict(enumerate(racks, 1))
         for number, rack in self.racks.items():
@@ -60,7 +63,8 @@ class Placement(RackCase):
             for number in (3, 4) if value == "before" else ():
                 self.nodes[number].kill()
         self.assertEqual(sorted(self.read_all(1, "t")), ["after"] * 12 + ["before"] * 12)
-        self.assertIn("losing rack a would leave the metadata without a quorum", self.cli("doctor"))
+        risk = "losing rack a would leave the metadata without a quorum"
+        until("doctor to report the risk", lambda: risk in self.cli("doctor"))
 
 
 class FollowerReads(RackCase):

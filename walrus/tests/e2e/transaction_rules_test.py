@@ -197,6 +197,7 @@ class Rules:
         for producer, time_ms in ((first, 1_000), (second, 2_000), (first, 3_000)):
             self.assertEqual(producer.add_partition(topic), 0)
             self.assertEqual(producer.write(topic, time_ms), 0)
+        self.await_readable(topic)
         expected = {first.id: 3_000, second.id: 2_000}
         self.assertEqual(last_timestamps(self, topic), expected)
         self.restart_all()

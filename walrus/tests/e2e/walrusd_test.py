@@ -31,6 +31,7 @@ def client_that_never_reads(server: Walrusd) -> TextClient:
     for _ in range(300):
         client.ask("PUT logs " + 60_000 * "x")
     client.send(*("GET logs" for _ in range(300)))
+    client.socket.recv(1, socket.MSG_PEEK)  # The broker has now read the commands.
     return client
 
 

@@ -20,6 +20,7 @@ import sys
 import unittest
 import uuid
 
+from lib.catching_up import await_readable
 from lib.kafka_wire import Wire
 from lib.ports import free_port
 from lib.waiting import until
@@ -31,7 +32,7 @@ SMALL = ("--ring-size-bytes=4194304", "--log-file-bytes=8388608")
 TOLERATE_PAUSES = "--broker-session-timeout-ms=10000"
 
 
-def await_voters(controller: Walrusd, count: int) -> None:
+def await_voters(controller: Walrusd, count: int, timeout_s: float = 3) -> None:
     """Gives the controller time to promote new brokers, which report ready while still learners.
 
     This is not an assertion: some tests protect the admin API or prevent a promotion on purpose.
@@ -39,7 +40,7 @@ def await_voters(controller: Walrusd, count: int) -> None:
     with contextlib.suppress(AssertionError, OSError, ValueError, http.client.HTTPException):
         until(f"{count} voters",
               lambda: len(json.loads(controller.get("/v1/cluster"))["metadata"]["voters"]) >= count,
-              timeout_s=3)
+              timeout_s=timeout_s)
 
 
 def start_cluster(program: str, nodes: int, *flags: str) -> list[Walrusd]:
@@ -105,7 +106,22 @@ class Served(unittest.TestCase):
             self.assertEqual(client.create_topic(name, partitions, named), (0, None))
         for partition in range(partitions):
             until("a leader", lambda: self.leader(name, partition))
+        self.await_known(name)
         return name
+
+    def await_known(self, topic: str) -> None:
+        """Waits until every running broker knows the topic.
+
+        Metadata can name a leader that has not applied the topic's creation yet.
+        """
+        for server in self.servers:
+            if server.process is not None:
+                with Wire(server.kafka) as client:
+                    until(f"topic {topic} at {server.kafka}", lambda: client.leader(topic))
+
+    def await_readable(self, topic: str, partition: int = 0) -> None:
+        """Waits until the partition's leader can serve every acknowledged record."""
+        await_readable(self.servers[0].kafka, topic, partition)
 
     def leader(self, topic: str, partition: int = 0) -> str | None:
         """The address of the node that leads the partition, when there is one."""

@@ -66,9 +66,9 @@ def fetch_batches(client: Wire, topic: str, offset: int, *, max_bytes: int = 1 <
     return batches
 
 
-def list_offset(client: Wire, topic: str, timestamp: int) -> tuple[int, int]:
+def list_offset(client: Wire, topic: str, timestamp: int, partition: int = 0) -> tuple[int, int]:
     """Returns the error code and the offset."""
-    body = struct.pack(">i", -1) + partition_zero(topic, struct.pack(">q", timestamp))
+    body = struct.pack(">ii", -1, 1) + text(topic) + struct.pack(">iiq", 1, partition, timestamp)
     error, _, offset = struct.unpack(">hqq", ask(client, LIST_OFFSETS, 1, body)[-18:])
     return error, offset
 

@@ -11,6 +11,7 @@ import urllib.request
 from pathlib import Path
 from typing import Any
 
+from lib.catching_up import KCAT_FROM_START
 from lib.one_and_three import SMALL, await_voters
 from lib.ports import free_port
 from lib.text_client import TextClient
@@ -42,6 +43,8 @@ class ServerCase(unittest.TestCase):
 class ClusterCase(ServerCase):
     """Each test builds its own cluster.  `self.nodes` maps node ids to servers."""
 
+    node_flags: tuple[str, ...] = ()  # node() passes these flags to every broker.
+
     def setUp(self) -> None:
         super().setUp()
         self.peer_ports: dict[int, int] = {}
@@ -53,7 +56,7 @@ class ClusterCase(ServerCase):
         port = self.peer_ports.setdefault(number, free_port())
         entry = "--bootstrap" if number == 1 else f"--join=127.0.0.1:{self.peer_ports[1]}"
         self.nodes[number] = self.start(f"--node-id={number}", f"--raft-port={port}", entry,
-                                        *SMALL, *flags)
+                                        *SMALL, *self.node_flags, *flags)
         if is_third:
             await_voters(self.nodes[1], 3)
         return self.nodes[number]
@@ -61,6 +64,7 @@ class ClusterCase(ServerCase):
     def three(self) -> None:
         for number in (1, 2, 3):
             self.node(number)
+        await_voters(self.nodes[1], 3, PATIENCE_S)
 
     def refused(self, code: int, *flags: str) -> str:
         """Runs a broker that must exit with `code`, and returns its standard error."""
@@ -89,7 +93,7 @@ class ClusterCase(ServerCase):
         def consume() -> subprocess.CompletedProcess[str] | None:
             done = subprocess.run(
                 ["kcat", "-C", "-e", "-q", "-b", self.nodes[number].kafka, "-t", topic,
-                 "-o", "beginning"], capture_output=True, text=True, timeout=PATIENCE_S)
+                 *KCAT_FROM_START], capture_output=True, text=True, timeout=PATIENCE_S)
             return done if done.returncode == 0 else None
 
         return until(f"kcat to read {topic}", consume).stdout.splitlines()
