@@ -119,6 +119,8 @@ class BucketCase(ServerCase):
             until(f"a segment after offset {offset}", lambda: open_base() > offset)
 
     def assert_holds(self, number: int, topic: str, offsets: range) -> None:
+        # Unlike a fetch, this request waits until the leader has the acknowledged records.
+        until("the latest offset", lambda: self.list_offset(number, topic, LATEST) >= 0)
         records = read(self.nodes[number].kafka, topic)
         self.assertEqual([offset for offset, _, _ in records], list(offsets))
         self.assertTrue(all(value == value_at(offset) for offset, _, value in records))

@@ -92,6 +92,8 @@ class MinioBucket:
     def pause(self) -> None:
         """Makes the server accept connections and never respond."""
         self.process.send_signal(signal.SIGSTOP)
+        # The other threads keep running until one thread has taken the signal.
+        os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
 
     def resume(self) -> None:
         self.process.send_signal(signal.SIGCONT)

@@ -82,6 +82,8 @@ class Restore(BucketCase):
         self.broker(2)
         self.broker(3)
         transfer_until(bootstrap, stop, "a")
+        until("the commit marker",
+              lambda: len(read(bootstrap, "savings")) > len(restored["savings"]))
         self.assertEqual(len(read(bootstrap, "savings")), len(restored["savings"]) + 1)
 
     def test_all_open_transactions_of_a_partition_are_aborted(self) -> None:
@@ -161,6 +163,7 @@ class Restore(BucketCase):
 
     def test_records_of_deleted_objects_and_of_a_lost_bucket_are_uploaded_again(self) -> None:
         self.broker(1)
+        self.checkpoint(1)  # Otherwise the first automatic one could upload a part of the records.
         self.create(1, "t", {"retention.ms": "-1"})
         self.fill(1, "t", range(5))
         self.checkpoint(1)

@@ -272,10 +272,12 @@ class FullDisks(unittest.TestCase):
             for topic in topics:
                 until("a write", lambda: self.produce(topic, LARGE) == 0)
         full = self.servers[2]
-        self.assertEqual(metric(full, "walrus_disk_full"), 1)
+        # The other two brokers can acknowledge the writes while broker 3 lags.
+        until("the full disk", lambda: metric(full, "walrus_disk_full") == 1)
         self.assertGreaterEqual(metric(full, "walrus_disk_available_bytes"), FILE_BYTES)
-        self.assertRegex(self.cli("cluster", "may-stop", "1", check=False),
-                         r"(?s)must not be stopped.*broker 3 has a full disk")
+        until("may-stop to name the full disk", lambda: re.search(
+            r"(?s)must not be stopped.*broker 3 has a full disk",
+            self.cli("cluster", "may-stop", "1", check=False)))
         until("missing replicas", lambda: metric(full, "walrus_under_replicated_segments"))
         self.assertEqual(metric(full, "walrus_broker_loss_needed_bytes"), 0)
         self.assertEqual(self.servers[1].end(), 0)
@@ -310,7 +312,7 @@ class FullDisks(unittest.TestCase):
         until("missing replicas", lambda: metric(first, "walrus_under_replicated_segments"))
         self.cli("cluster", "repair")
         self.expect_writes(kept, "stopping a broker")
-        self.assertIn("are paused", self.cli("doctor", check=False))
+        until("the repair to pause", lambda: "are paused" in self.cli("doctor", check=False))
         waiting = self.cli("--yes", "--timeout", "7s", "cluster", "decommission", "4", check=False)
         self.assertIn("low on space", waiting)
         self.assertNotIn("credentials", waiting)

@@ -66,8 +66,8 @@ class Tenants(ClusterCase):
 
     def cli(self, words: str, server: Walrusd | None = None) -> str:
         environment = {**(server or self.nodes[1]).cli_environment(), "WALRUS_ADMIN_TOKEN": TOKEN}
-        return subprocess.check_output([os.environ["WALRUS_CLI"], *words.split()], env=environment,
-                                       text=True, timeout=PATIENCE_S)
+        command = [os.environ["WALRUS_CLI"], f"--timeout={PATIENCE_S}s", *words.split()]
+        return subprocess.check_output(command, env=environment, text=True, timeout=5 * PATIENCE_S)
 
     def change(self, broker: int, api: int, body: bytes, error_at: int) -> None:
         with Wire(self.nodes[broker].kafka) as operator:

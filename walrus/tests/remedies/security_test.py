@@ -93,7 +93,8 @@ class Authentication(SecurityCase):
 class Authorization(SecurityCase):
     def setUp(self):
         super().setUp()
-        self.start_cluster(wal_file_bytes=8 << 20)  # Smaller files limit the ACLs of a request.
+        # Smaller files limit the ACLs of a request.  An election would fail a change of ACLs.
+        self.start_cluster(wal_file_bytes=8 << 20, broker_session_timeout_ms=10_000)
         self.topic, self.admin = self.topic_with_record(), as_user("admin")
         self.acls = self.write_file("acls", "super admin\n")
         self.cluster.reload(client_authentication="allowed", acl_file=self.acls,

@@ -11,7 +11,8 @@ UNSUPPORTED_VERSION, GROUP_ID_NOT_FOUND = 35, 69
 
 class ShareGroups(SharedClusterCase):
     settings = {"group_share_min_record_lock_duration_ms": 100,
-                "group_share_min_partition_max_record_locks": 1}
+                "group_share_min_partition_max_record_locks": 1,
+                "broker_session_timeout_ms": 10_000}  # A failover would release the record locks.
 
     def queue(self, count, **configs):
         topic = self.create_topic()

@@ -9,7 +9,7 @@ from confluent_kafka import Producer, TopicPartition
 from lib.committed import consumer_of
 from lib.kafka_wire import Wire, text
 from lib.one_and_three import on_one_and_three, run_tests
-from lib.partition_requests import EARLIEST, delete_records, list_offset
+from lib.partition_requests import EARLIEST, LATEST, delete_records, list_offset
 from lib.share_client import (
     ACCEPT,
     INVALID_RECORD_STATE,
@@ -120,13 +120,15 @@ class ShareGroups:
         producer.list_topics(group.topic, PATIENCE_S)
         producer.init_transactions(PATIENCE_S)
         member = self.join(group)
+        offsets = []  # A slow abort marker is sent again, and then takes another offset.
         for end in (producer.abort_transaction, producer.commit_transaction):
             producer.begin_transaction()
-            producer.produce(group.topic, "job")
+            producer.produce(group.topic, "job",
+                             on_delivery=lambda _, record: offsets.append(record.offset()))
             producer.flush(PATIENCE_S)
             self.assertEqual(member.fetch(), {})
             end(PATIENCE_S)
-        self.assertEqual(member.acquire(1), {2: 1})
+        self.assertEqual(member.acquire(1), {offsets[1]: 1})
 
     def test_a_dead_letter_waits_for_its_topic_and_keeps_the_headers(self):
         target = f"dlq.{self.id().split('.')[-2]}"
@@ -141,6 +143,9 @@ class ShareGroups:
         with Wire(self.servers[0].kafka) as client:
             client.create_topic(target, 1, {"errors.deadletterqueue.group.enable": "true"})
         self.until("the dead letter", lambda: group.progress() == (2, 0))
+        # Unlike a fetch, this request waits until the leader has the acknowledged dead letter.
+        with self.wire(target) as client:
+            self.until("the latest offset", lambda: list_offset(client, target, LATEST)[0] == 0)
         consumer = consumer_of(self.bootstrap)
         self.addCleanup(consumer.close)
         consumer.assign([TopicPartition(target, 0, 0)])

@@ -28,6 +28,7 @@ from confluent_kafka import Consumer, KafkaError, KafkaException, Message, Topic
 from confluent_kafka.admin import AdminClient, ConfigResource
 
 from lib.kafka_wire import Answer, Wire, text
+from lib.one_and_three import TOLERATE_PAUSES
 from lib.ports import free_port
 from lib.record_digest import RecordDigest, sized
 from lib.text_client import ask_text
@@ -155,7 +156,7 @@ class Released(unittest.TestCase):
         settings = [*self.manifest["settings"], *flags]
         # Nodes look for each other where they were.  Who has the port below may use those ports.
         ports = self.manifest.get("raft_ports", [])
-        flags = [[f"--node-id={node}", f"--raft-port={port}", *settings]
+        flags = [[f"--node-id={node}", f"--raft-port={port}", TOLERATE_PAUSES, *settings]
                  for node, port in enumerate(ports, start=1)] or [settings]
         if ports:
             self.addCleanup(bind_when_free(min(ports) - 1).close)
@@ -173,8 +174,8 @@ class Released(unittest.TestCase):
         """Two nodes join the one that has everything, and go on without it."""
         self.manifest = manifest_of(archive)
         port = free_port()
-        self.start(archive, f"--raft-port={port}")
-        first, settings = self.servers[0], self.manifest["settings"]
+        self.start(archive, f"--raft-port={port}", TOLERATE_PAUSES)
+        first, settings = self.servers[0], [TOLERATE_PAUSES, *self.manifest["settings"]]
         others = [Walrusd(os.environ["WALRUSD"], f"--node-id={node}", f"--raft-port={free_port()}",
                           f"--join=127.0.0.1:{port}", *settings) for node in (2, 3)]
         for server in others:
@@ -183,6 +184,8 @@ class Released(unittest.TestCase):
         subprocess.run([os.environ["WALRUS_CLI"], "--kafka", first.kafka, "topics", "alter",
                         "--replicas=3", *topics], check=True, timeout=PATIENCE_S)
         until("copies of everything", lambda: has_copies(first, 3))
+        until("three voters", lambda: all(
+            len(admin_page(server, "/v1/cluster")["metadata"]["voters"]) == 3 for server in others))
         first.kill()
         until("another controller", lambda: set(controllers(others)) in ({2}, {3}))
         self.servers = others

@@ -18,7 +18,7 @@ from confluent_kafka import (OFFSET_BEGINNING, Consumer, KafkaError, KafkaExcept
 
 from lib.filling import FULL_PARTITIONS, fill_with_segments
 from lib.kafka_wire import Wire
-from lib.one_and_three import SMALL, start_cluster
+from lib.one_and_three import SMALL, TOLERATE_PAUSES, start_cluster
 from lib.partition_requests import alter_configs, describe_configs
 from lib.ports import free_port
 from lib.waiting import until
@@ -186,7 +186,7 @@ def read_all(bootstrap, topic, partitions):
 
 class RollingUpgrade(unittest.TestCase):
     def setUp(self):
-        self.servers = start_cluster(PREVIOUS, 3)
+        self.servers = start_cluster(PREVIOUS, 3, TOLERATE_PAUSES)
         for server in self.servers:
             self.addCleanup(lambda server=server: server.close())
         until("three voters", lambda: len(
@@ -201,7 +201,7 @@ class RollingUpgrade(unittest.TestCase):
     def restart(self, node_id, program):
         """Restarts one broker as the manual says, and lets the clients run in the new state."""
         server = self.servers[node_id - 1]
-        cli(server, "cluster", "may-stop", str(node_id), "--wait")
+        cli(server, f"--timeout={PATIENCE_S}s", "cluster", "may-stop", str(node_id), "--wait")
         self.clients.restarting = server
         self.assertEqual(server.end(), 0)
         server.program = program
@@ -217,6 +217,8 @@ class RollingUpgrade(unittest.TestCase):
         self.clients.stop()
         self.assertEqual(self.clients.errors, [])
         bootstrap = self.clients.config["bootstrap.servers"]
+        until("the leaders to store the last acknowledged records", lambda:
+              len(read_all(bootstrap, "events", PARTITIONS)) >= len(self.clients.acknowledged))
         self.assertEqual(sorted(read_all(bootstrap, "events", PARTITIONS)),
                          sorted(self.clients.acknowledged))
         until("every committed transaction", lambda:

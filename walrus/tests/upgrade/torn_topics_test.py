@@ -21,6 +21,7 @@ from confluent_kafka import KafkaError, Producer, TopicPartition  # type: ignore
 
 from lib.committed import consumer_of
 from lib.kafka_wire import CREATE_TOPICS, Wire, request, text
+from lib.one_and_three import TOLERATE_PAUSES
 from lib.partition_requests import describe_configs
 from lib.ports import free_port
 from lib.waiting import PATIENCE_S, until
@@ -36,7 +37,7 @@ RECORDS = 6
 def broker(scratch, data, *flags):
     return closing(Walrusd(
         os.environ["WALRUSD"], "--ring-size-bytes=1MiB", "--wal-file-bytes=1MiB",
-        "--retention-check-interval-ms=200", "--monitor-check-ms=200",
+        "--retention-check-interval-ms=200", "--monitor-check-ms=200", TOLERATE_PAUSES,
         f"--object-store=file://{scratch}/bucket", *flags, data_dir=Path(scratch, data)))
 
 
