@@ -62,7 +62,7 @@ PARTS = (
     single("compare/usual-one-broker", 22),
     # The rows "a ... beside ..." are a part of their own, because 4,000 partitions take Kafka long.
     single("compare/everyday", 12, "--row [!a]*"),
-    single("compare/everyday", 12, "--row *beside*", "isolation"),
+    single("compare/everyday", 7, "--row *beside*", "isolation"),
     single("compare/engine-long", 6),
     single("compare/usual-three-brokers", 8),
     # At this rate, the WAL rewrite has a cycle of 28 s.  The first two files are rewritten
@@ -71,7 +71,7 @@ PARTS = (
            "--set row.*.workload.warmup=84s --set row.*.workload.duration=84s "
            "--set system.*.settings.warm_up=0s", "disk-traffic"),
     single("capacity/controller", 3),
-    Part("share-groups", 12, (benchmark("compare/share-groups", "--row unsynced"),)),
+    Part("share-groups", 20, (benchmark("compare/share-groups", "--row unsynced"),)),
     Part("capacity", 16, (
         *(benchmark(f"capacity/{name}")
           for name in ("event-loops", "partitions", "coordinators", "cluster")),
@@ -82,7 +82,7 @@ PARTS = (
                   "object-store-single"),
         Run("topic-restore", "scripts/measure/topic_restore.py"))),
     Part("losses", 10, (Run("known", "scenarios/known --jobs 3 --set disk_state_limit=0"),)),
-    Part("availability", 16, (
+    Part("availability", 20, (
         Run("walrus", f"scenarios/suites/gray-failures.toml {FAULT_OPTIONS}"),
         # The scenarios' limits are not promises of Kafka, so it may miss them (13 and 21).
         Run("kafka", f"scenarios/suites/gray-failures-kafka.toml {FAULT_OPTIONS}", (0, 13, 21)))),
