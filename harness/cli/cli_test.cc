@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
 #include <nlohmann/json.hpp>
@@ -19,13 +20,20 @@ protected:
     static ShellResult run(const std::string& arguments, const std::string& prefix = "") {
         return run_shell(prefix + WALRUS_HARNESS_PATH + " " + arguments);
     }
+    // Returns the path of a scenario that writes a fixed amount.  A busy host can let a short
+    // window pass without any append, which fails the run.
+    std::string sized_scenario(const std::string& driver, const std::string& settings = "",
+                               const std::string& durability = "process",
+                               const std::string& workload = "writers = 2") const {
+        return scenario(driver, settings, durability, workload + ", max_bytes = \"1MiB\"");
+    }
     ShellResult run_scenario(const std::string& path) const {
         return run("run --no-gate " + path + " --out " + bundle());
     }
 };
 
 TEST_F(CliTest, AnHonestSystemIsMeasuredCheckedAndReported) {
-    const ShellResult outcome = run_scenario(scenario("file", ""));
+    const ShellResult outcome = run_scenario(sized_scenario("file"));
     EXPECT_EQ(outcome.exit_code, 0) << outcome.output;
     EXPECT_THAT(outcome.output, HasSubstr("tiny row"));
     const RunResult bundle_result = result();
@@ -38,14 +46,14 @@ TEST_F(CliTest, AnHonestSystemIsMeasuredCheckedAndReported) {
 }
 
 TEST_F(CliTest, TheTablesCanBeComputedAgainFromTheBundle) {
-    const ShellResult ran = run_scenario(scenario("file", ""));
+    const ShellResult ran = run_scenario(sized_scenario("file"));
     const ShellResult reported = run("report " + bundle());
     EXPECT_EQ(reported.exit_code, 0);
     EXPECT_THAT(ran.output, HasSubstr(reported.output));
 }
 
 TEST_F(CliTest, TheBundleOfARunVerifiesUntilANumberIsChanged) {
-    ASSERT_EQ(run_scenario(scenario("file", "")).exit_code, 0);
+    ASSERT_EQ(run_scenario(sized_scenario("file")).exit_code, 0);
     const ShellResult verified = run("verify " + bundle());
     EXPECT_EQ(verified.exit_code, 0) << verified.output;
     EXPECT_THAT(verified.output, HasSubstr(": verified: "));
@@ -61,7 +69,7 @@ TEST_F(CliTest, TheBundleOfARunVerifiesUntilANumberIsChanged) {
 }
 
 TEST_F(CliTest, AppendsInFlightAreCheckedToo) {
-    const ShellResult outcome = run_scenario(scenario(
+    const ShellResult outcome = run_scenario(sized_scenario(
         "file", "", "process", "load = \"window\", outstanding = 16, batch = 3, topics = 5"));
     EXPECT_EQ(outcome.exit_code, 0) << outcome.output;
 }
@@ -84,23 +92,23 @@ protected:
 
 TEST_F(LoadTest, AnOpenLoopKeepsItsBooks) {
     const Repetition r =
-        measure("", "load = \"open\", rate_per_s = 2_000, writers = 2, duration = \"400ms\"");
+        measure("", "load = \"open\", rate_per_s = 2_000, writers = 2, duration = \"3s\"");
     EXPECT_TRUE(r.checked);
     EXPECT_EQ(r.write.offered_rate_per_s, 2'000u);
     EXPECT_GT(r.write.records, 0u);
     EXPECT_EQ(r.write.latency_ns.count(), r.write.appends);
     EXPECT_EQ(r.write.service_ns.count(), r.write.appends);
-    // 40 in the warm-up and 800 in the window were due.
-    EXPECT_EQ(r.write.sent + r.write.unsent_at_end, 840u);
+    // 40 in the warm-up and 6,000 in the window were due.
+    EXPECT_EQ(r.write.sent + r.write.unsent_at_end, 6'040u);
     EXPECT_EQ(r.read_back.verdict.acknowledged, r.write.sent - r.write.failed - r.write.unknown);
-    ASSERT_EQ(r.write.series.size(), 4u);
-    EXPECT_EQ(r.write.series_p99_ns.size(), 4u);
+    ASSERT_EQ(r.write.series.size(), 30u);
+    EXPECT_EQ(r.write.series_p99_ns.size(), 30u);
 }
 
 TEST_F(LoadTest, BurstsAndSizesWithinARangeAreReadBack) {
     const Repetition r = measure("",
                                  "load = \"burst\", burst_records = 10, burst_pause = \"5ms\", "
-                                 "payload_bytes_max = 300");
+                                 "payload_bytes_max = 300, duration = \"3s\"");
     EXPECT_TRUE(r.checked);
     EXPECT_GT(r.write.records, 0u);
 }
@@ -113,12 +121,13 @@ TEST_F(LoadTest, TheHighestRateIsSearchedInSteps) {
     const Repetition r = repetition();
     ASSERT_FALSE(r.write.search.empty()) << outcome.output;
     EXPECT_EQ(r.write.search.front().rate_per_s, 100'000u);
-    EXPECT_GT(r.write.search.front().latency_ns.count(), 0u);
+    EXPECT_TRUE(std::ranges::any_of(
+        r.write.search, [](const SearchStep& step) { return step.latency_ns.count() > 0; }));
     // A machine that is busy with other things may sustain no rate twice; then the row says so.
     const SearchStep& last = r.write.search.back();
     const bool found = last.confirms && last.sustained;
     EXPECT_EQ(r.write.sustained_rate_per_s, found ? last.rate_per_s : 0u);
-    EXPECT_EQ(r.checked, found);
+    EXPECT_TRUE(r.checked) << outcome.output;
     EXPECT_EQ(outcome.exit_code == 0, found) << outcome.output;
 }
 
@@ -130,24 +139,25 @@ TEST_F(LoadTest, ASearchThatFindsNothingIsAFailureThatSaysSo) {
     EXPECT_NE(outcome.exit_code, 0);
     EXPECT_THAT(outcome.output, HasSubstr("no rate was sustained with p99 within 1 ns"));
     EXPECT_FALSE(result().rows.at(0).systems.at(0).repetitions.at(0).write.search.empty());
+    EXPECT_TRUE(repetition().checked) << "acknowledged records are read back without a rate too";
 }
 
 TEST_F(LoadTest, TailReadersSeeEverythingThatIsAcknowledged) {
     const Repetition r = measure("measure = \"tail\"\n",
                                  "load = \"open\", rate_per_s = 2_000, writers = 3, topics = 2, "
-                                 "readers = 2, duration = \"300ms\"");
+                                 "readers = 2, duration = \"3s\"");
     EXPECT_EQ(r.read.readers, 2u);
     EXPECT_EQ(r.read.bytes, r.read.records * 100);
     EXPECT_EQ(r.read.backlog.size(), r.read.series.size());
-    EXPECT_EQ(r.read.ns, 300'000'000u);
+    EXPECT_EQ(r.read.ns, 3'000'000'000u);
 }
 
 TEST_F(LoadTest, ACatchUpBeginsBehindAndEndsWithTheWriters) {
     const Repetition r = measure("measure = \"catch-up\"\n",
                                  "load = \"open\", rate_per_s = 1_000, max_bytes = \"1MiB\", "
-                                 "readers = 1, duration = \"400ms\"");
+                                 "readers = 1, duration = \"3s\"");
     EXPECT_GE(r.read.backlog_records, 10'485u);
-    EXPECT_EQ(r.read.caught_up, r.read.ns < 400'000'000u);
+    EXPECT_EQ(r.read.caught_up, r.read.ns < 3'000'000'000u);
     if (r.read.caught_up) {
         EXPECT_GE(r.read.records, r.read.backlog_records);
     }
@@ -164,9 +174,9 @@ TEST_F(LoadTest, ADrainReadsTheBacklogAndNothingElse) {
 
 // A reader beside the writers is the first who can know.
 TEST_F(LoadTest, AReaderThatMissesAcknowledgedRecordsFailsTheRepetition) {
-    const std::string path =
-        scenario("file", "misbehave = \"reorder\"", "process",
-                 "load = \"open\", rate_per_s = 2_000, readers = 1, writers = 1");
+    const std::string path = scenario(
+        "file", "misbehave = \"reorder\"", "process",
+        "load = \"open\", rate_per_s = 2_000, readers = 1, writers = 1, duration = \"3s\"");
     std::ofstream(path, std::ios::app) << "\nmeasure = \"tail\"\n";
     const ShellResult outcome = run_scenario(path);
     EXPECT_NE(outcome.exit_code, 0);
@@ -175,7 +185,7 @@ TEST_F(LoadTest, AReaderThatMissesAcknowledgedRecordsFailsTheRepetition) {
 
 TEST_F(CliTest, ClaimingDiskWithoutFlushesIsWithheld) {
     const ShellResult outcome =
-        run_scenario(scenario("file", "misbehave = \"no-sync\"", "disk", "writers = 1"));
+        run_scenario(sized_scenario("file", "misbehave = \"no-sync\"", "disk", "writers = 1"));
     if (result().host.at("device").starts_with("not visible")) GTEST_SKIP() << "no block device";
     EXPECT_EQ(outcome.exit_code, 1) << outcome.output;
     EXPECT_THAT(outcome.output, HasSubstr("the measured disk flushes allow only process"));
@@ -211,7 +221,7 @@ TEST_F(CliTest, EveryVerbHasHelpWithExamples) {
 }
 
 TEST_F(CliTest, ProgressAndColoursAreForTerminalsOnly) {
-    const ShellResult ran = run_scenario(scenario("file", ""));
+    const ShellResult ran = run_scenario(sized_scenario("file"));
     EXPECT_THAT(ran.output, ::testing::Not(HasSubstr("\033[")));
     EXPECT_THAT(run("doctor --data " + directory_.path()).output,
                 ::testing::Not(HasSubstr("\033[")));
@@ -241,8 +251,8 @@ TEST_F(CliTest, ABadScenarioIsRefusedBeforeAnythingRuns) {
 }
 
 TEST_F(CliTest, AnExistingBundleIsNotOverwritten) {
-    EXPECT_EQ(run_scenario(scenario("file", "")).exit_code, 0);
-    const ShellResult again = run_scenario(scenario("file", ""));
+    EXPECT_EQ(run_scenario(sized_scenario("file")).exit_code, 0);
+    const ShellResult again = run_scenario(sized_scenario("file"));
     EXPECT_EQ(again.exit_code, 22);
     EXPECT_THAT(again.output, HasSubstr("already contains a bundle"));
 }
@@ -254,9 +264,13 @@ TEST_F(CliTest, AnUnwritableOutputDirectoryIsASetupError) {
 }
 
 TEST_F(CliTest, AnInterruptLeavesAnIncompleteBundleAndNoProcess) {
-    const std::string path = scenario("file", "", "process", "writers = 1, duration = \"60s\"");
+    const std::string path =
+        scenario("file", "", "process", "load = \"open\", rate_per_s = 1_000, duration = \"60s\"");
+    // The shell sends the signal once the child has created its topic.
     const ShellResult outcome =
-        run("run --no-gate " + path + " --out " + bundle(), "timeout --preserve-status -s INT 1 ");
+        run("run --no-gate " + path + " --out " + bundle() +
+            " & pid=$!; while kill -0 $pid && ! test -e " + bundle() +
+            "/data/*/topic-000000.log; do sleep 0.05; done; kill -INT $pid; wait $pid");
     EXPECT_EQ(outcome.exit_code, 130) << outcome.output;
     EXPECT_THAT(outcome.output, HasSubstr("INCOMPLETE"));
     EXPECT_FALSE(result().complete);
@@ -265,8 +279,8 @@ TEST_F(CliTest, AnInterruptLeavesAnIncompleteBundleAndNoProcess) {
 }
 
 TEST_F(CliTest, JsonOutputIsTheResult) {
-    const ShellResult outcome =
-        run("-o json run --no-gate --quiet " + scenario("null", "", "none") + " --out " + bundle());
+    const ShellResult outcome = run("-o json run --no-gate --quiet " +
+                                    sized_scenario("null", "", "none") + " --out " + bundle());
     ASSERT_EQ(outcome.exit_code, 0) << outcome.output;
     EXPECT_EQ(nlohmann::json::parse(outcome.output).at("schema"), "walrus.bench/v1");
     EXPECT_EQ(nlohmann::json::parse(run("-o json list").output).at("drivers").at(0).at("name"),

@@ -7,6 +7,7 @@
 #include <gtest/gtest.h>
 
 #include "harness/cli/test_program.h"
+#include "harness/metrics/paced_clock.h"
 
 namespace walrus::harness {
 namespace {
@@ -14,21 +15,37 @@ namespace {
 using ::testing::HasSubstr;
 using ::testing::StartsWith;
 
+// The timeout also applies to the child that measures the disk's sync latency.
+constexpr const char* kChildTimeout = "--child-timeout 15s";
+
 class FailureTest : public ::testing::Test, protected TinyRun {
 protected:
     static std::string program() { return WALRUS_TEST_HARNESS_PATH; }
 
-    ShellResult run(const std::string& path, const std::string& options = "",
-                    const std::string& prefix = "") const {
-        return run_shell(prefix + program() + " run --no-gate --quiet " + path + " --out " +
-                         bundle() + " " + options);
+    // Runs the scenario with a fixed amount of data.  On a busy host, a short window can end before
+    // the append at which the driver misbehaves.
+    ShellResult run(const std::string& path, const std::string& options = "") const {
+        return run_shell(program() + " run --no-gate --quiet " + path +
+                         " --set workload.max_bytes=1MiB --out " + bundle() + " " + options);
     }
-    ShellResult run_with(const std::string& trouble, const std::string& options = "",
-                         const std::string& prefix = "") const {
-        return run(scenario("bad", "trouble = \"" + trouble + "\""), options, prefix);
+    ShellResult run_with(const std::string& trouble, const std::string& options = "") const {
+        return run(scenario("bad", "trouble = \"" + trouble + "\""), options);
+    }
+    // Runs the harness, and sends it the signal once its child has created `file`.
+    ShellResult run_and_signal(const std::string& trouble, const std::string& file,
+                               const std::string& signal) const {
+        return run_with(trouble, "& pid=$!; while kill -0 $pid && ! test -e " + bundle() +
+                                     "/data/*/" + file + "; do sleep 0.05; done; kill -" + signal +
+                                     " $pid; wait $pid");
+    }
+    // Waits until no process has a file of the bundle open, and returns false after a minute.  A
+    // process keeps its files after SIGKILL until it is scheduled again.
+    bool await_closed_files() const {
+        return machine_clock().poll_until(60'000'000'000, 10'000'000,
+                                          [&] { return !somebody_has_open(bundle()); });
     }
     void expect_nothing_left() const {
-        EXPECT_FALSE(somebody_has_open(bundle()));
+        EXPECT_TRUE(await_closed_files());
         EXPECT_FALSE(std::filesystem::exists(bundle() + "/data"));
     }
 };
@@ -51,20 +68,20 @@ TEST_F(FailureTest, AChildThatLeavesIsNamedWithItsExitCode) {
 }
 
 TEST_F(FailureTest, AHangIsEndedByTheTimeout) {
-    EXPECT_EQ(run_with("hang", "--child-timeout 3s").exit_code, 1);
+    EXPECT_EQ(run_with("hang", kChildTimeout).exit_code, 1);
     EXPECT_THAT(repetition().error, HasSubstr("did not respond within"));
     expect_nothing_left();
 }
 
 TEST_F(FailureTest, ProcessesThatAChildLeftBehindEndWithIt) {
-    EXPECT_EQ(run_with("leave-process", "--child-timeout 3s").exit_code, 1);
+    EXPECT_EQ(run_with("leave-process", kChildTimeout).exit_code, 1);
     expect_nothing_left();
 }
 
 TEST_F(FailureTest, AStopThatNeverReturnsIsEndedByTheTimeout) {
     const std::string path = scenario("bad", "trouble = \"hang-on-stop\"", "process", "writers = 1",
                                       "ending = \"stop\"");
-    EXPECT_EQ(run(path, "--child-timeout 3s").exit_code, 1);
+    EXPECT_EQ(run(path, kChildTimeout).exit_code, 1);
     EXPECT_THAT(repetition().error, HasSubstr("did not stop within"));
     expect_nothing_left();
 }
@@ -135,8 +152,7 @@ class SignalTest : public FailureTest,
 
 TEST_P(SignalTest, LeavesAnInvalidBundleAndNothingElse) {
     const auto [signal, exit_code] = GetParam();
-    const ShellResult outcome = run_with(
-        "leave-process", "", std::string("timeout --preserve-status -s ") + signal + " 1 ");
+    const ShellResult outcome = run_and_signal("leave-process", "topic-000000.log", signal);
     EXPECT_EQ(outcome.exit_code, exit_code) << outcome.output;
     EXPECT_THAT(outcome.output, HasSubstr("interrupted by signal"));
     EXPECT_FALSE(result().complete);
@@ -150,21 +166,16 @@ INSTANTIATE_TEST_SUITE_P(Signals, SignalTest,
 
 TEST_F(FailureTest, ASignalInTheMiddleOfAHangLeavesNoProcessOfTheChildsEither) {
     // The shell waits until the child has started a process of its own.
-    const std::string path = scenario("bad", "trouble = \"leave-process\"");
-    const ShellResult outcome = run_shell(program() + " run --no-gate --quiet " + path + " --out " +
-                                          bundle() + " & pid=$!; while ! ls " + bundle() +
-                                          "/data/*/held-open >/dev/null 2>&1; do :; done; "
-                                          "kill -TERM $pid; wait $pid");
+    const ShellResult outcome = run_and_signal("leave-process", "held-open", "TERM");
     EXPECT_EQ(outcome.exit_code, 143) << outcome.output;
     EXPECT_FALSE(result().complete);
     expect_nothing_left();
 }
 
 TEST_F(FailureTest, AKilledHarnessTakesItsChildAlong) {
-    const ShellResult outcome = run_with("hang", "", "timeout -s KILL 1 ");
+    const ShellResult outcome = run_and_signal("hang", "topic-000000.log", "KILL");
     EXPECT_EQ(outcome.exit_code, 137) << outcome.output;
-    for (int tries = 0; tries < 100 && somebody_has_open(bundle()); ++tries) continue;
-    EXPECT_FALSE(somebody_has_open(bundle()));
+    EXPECT_TRUE(await_closed_files());
     EXPECT_FALSE(std::filesystem::exists(bundle() + "/result.json"));  // No false verdict.
 }
 
@@ -188,8 +199,8 @@ protected:
     }
     std::string data() const { return directory_.path() + "/small"; }
     ShellResult run_full(const std::string& size) const {
-        const std::string path = scenario("file", "", "process",
-                                          "writers = 1, payload_bytes = 65536, duration = \"2s\"");
+        const std::string path = scenario(
+            "file", "", "process", "writers = 1, payload_bytes = 65536, max_bytes = \"100MiB\"");
         return run_on_small_disk(data(), size,
                                  program() + " run --no-gate --quiet " + path + " --out " +
                                      bundle() + " --data " + data() +

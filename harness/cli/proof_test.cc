@@ -27,8 +27,8 @@ protected:
                             << "[[system]]\nname = \"sut\"\ndriver = \"file\"\n"
                             << "settings = { misbehave = \"" << misbehave << "\" }\n"
                             << "[load]\ndurability = \"process\"\nrate_per_s = 2000\n"
-                            << "payload_bytes = 100\nsettle = \"200ms\"\n[phases]\n"
-                            << "warm_up = \"20ms\"\nsteady = \"150ms\"\nfault = \"0s\"\n"
+                            << "payload_bytes = 100\n[phases]\n"
+                            << "warm_up = \"20ms\"\nsteady = \"1s\"\nfault = \"0s\"\n"
                             << "healed = \"20ms\"\n"
                             << check;
         return path;

@@ -307,7 +307,7 @@ class Running(FileCase):
 
     def test_names_stay_text_in_csv_and_markdown(self):
         scenario = self.write(
-            'title = "<b>\\n# x"\nrepetitions = 1\nworkload = { duration = "200ms" }\n'
+            'title = "<b>\\n# x"\nrepetitions = 1\nworkload = { max_bytes = "1MiB" }\n'
             + BENCHMARK.replace('"s"', '"=1+1"').replace('"r"', '"@[a](b)"'))
         bundle = self.work / "bundle"
         harness("run", "--no-gate", "--out", bundle, scenario)

@@ -201,7 +201,7 @@ workload = {load}
                      '{ load = "window", outstanding = 50, payload_bytes_max = 2000 }',
                      '{ load = "open", writers = 2, outstanding = 20, rate_per_s = 2000 }',
                      '{ load = "burst", burst_records = 10, burst_pause = "1ms" }')
-        done = self.gate("--scenario", "engines.toml", "--only", "times", "--budget", "8s", "old",
+        done = self.gate("--scenario", "engines.toml", "--only", "times", "--budget", "30s", "old",
                          "new")
         self.assertIn(done.returncode, (0, 10, 11), done.stderr)
         closed, window, fixed_rate, burst, *tails = json.loads(

@@ -150,7 +150,8 @@ class Browser:
 class PageTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.folder = tempfile.TemporaryDirectory()
+        # The browser's child processes can still write to the profile after it has exited.
+        cls.folder = tempfile.TemporaryDirectory(ignore_cleanup_errors=True)
         bundle = Path(cls.folder.name) / "bundle"
         bundle.mkdir()
         shutil.copy(arguments.bundle / "result.json", bundle)

@@ -21,8 +21,7 @@ name = "tiny"
 repetitions = 1
 [workload]
 payload_bytes = 100
-warmup = "20ms"
-duration = "60ms"
+max_bytes = "1MiB"
 [[system]]
 name = "sut"
 driver = "file"
@@ -36,7 +35,6 @@ name = "restart"
 measure = "restart"
 durability = "process"
 systems = ["sut"]
-workload = {max_bytes = "1MiB"}
 """
 KAFKA_SCENARIO = """
 name = "kafka"
@@ -51,7 +49,7 @@ measure = "tail"
 durability = "process"
 systems = ["sut"]
 expect = ["rate>1"]
-workload = {partitions = 4, keys = 10, groups = 1, rate_per_s = 500, duration = "400ms"}
+workload = {partitions = 4, keys = 10, groups = 1, rate_per_s = 500, duration = "5s"}
 """
 
 harness = project = Path()

@@ -27,9 +27,8 @@ protected:
         scenario.load.topics = scenario.load.writers = 2;
         scenario.load.rate_per_s = 2'000;
         scenario.load.payload_bytes = 100;
-        scenario.load.settle_ns = 200 * kMs;
         scenario.phases = {
-            .warm_up_ns = 20 * kMs, .steady_ns = 150 * kMs, .fault_ns = 0, .healed_ns = 20 * kMs};
+            .warm_up_ns = 20 * kMs, .steady_ns = 1'000 * kMs, .fault_ns = 0, .healed_ns = 20 * kMs};
         auto system = make_file_driver()->open({.directory = directory_.path(),
                                                 .durability = Durability::kProcess,
                                                 .settings = {{"misbehave", misbehave}},

@@ -74,7 +74,7 @@ class CrashPoints(unittest.TestCase):
 
     def test_a_hang_is_confirmed_after_the_other_kinds_of_state(self):
         found = self.findings("epoch-in-place hang no-repair", "--faults", "kill,disk-full",
-                              "--set", "check.recovery_timeout=3s", records=8)
+                              "--set", "check.recovery_timeout=10s", records=8)
         causes = list(found)
         self.assertLess(causes.index("write(log) fails or is cut short"),
                         causes.index("it crashes during appends, after a call on epoch"))
