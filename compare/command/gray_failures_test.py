@@ -62,6 +62,7 @@ ROWS = {
 BENCHMARK = f"""name = "conditions"
     conditions = ["three-zones", "cloud-volume"]
     repetitions = 1
+workload = {{ duration = "5s" }}
     row = [{{ name = "appends", durability = "disk", systems = ["log"] }}]
     [[system]]
     name = "log"

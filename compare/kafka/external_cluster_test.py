@@ -30,7 +30,7 @@ name = "visit"
 repetitions = 1
 [workload]
 warmup = "0s"
-duration = "1s"
+duration = "3s"
 topics = 2
 [[row]]
 name = "load"

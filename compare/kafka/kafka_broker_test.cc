@@ -23,7 +23,7 @@ using harness::Durability;
 using harness::Settings;
 using namespace harness::test_records;
 
-constexpr std::uint64_t kPatienceNs = 30'000'000'000;
+constexpr std::uint64_t kPatienceNs = 120'000'000'000;
 
 KafkaParts machine_parts() {
     return find_kafka_parts("/usr/local/bin:/usr/bin:/bin");
@@ -49,7 +49,7 @@ protected:
         return system ? std::move(*system) : nullptr;
     }
 
-    const Settings settings_ = {{"warm_up", "0s"}};
+    const Settings settings_ = {{"warm_up", "0s"}, {"start_timeout", "120s"}};
     std::unique_ptr<harness::Driver> driver_;
     harness::ScratchDirectory directory_;
 };

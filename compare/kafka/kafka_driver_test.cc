@@ -150,9 +150,10 @@ TEST_F(MockClusterTest, AProducerMayGoWithAppendsInFlight) {
 // --- error paths ---
 
 TEST_F(MockClusterTest, ARecordThatWasNotStoredInTimeHasAnUnknownOutcome) {
-    const auto writer = producer({{"message.timeout.ms", "300"}});
+    // The first append has to connect and succeed within the same timeout.
+    const auto writer = producer({{"message.timeout.ms", "5000"}});
     append(*writer, {"stored"});
-    rd_kafka_mock_broker_set_rtt(cluster_.get(), 1, 5'000);
+    rd_kafka_mock_broker_set_rtt(cluster_.get(), 1, 20'000);
     const Status status = writer->append(0, bytes_of({"where is it?"}));
     ASSERT_FALSE(status);
     EXPECT_EQ(status.error().code, Errc::kTimeout) << status.error().message;

@@ -19,7 +19,8 @@ from pathlib import Path
 import external_cluster_test as external
 from external_cluster_test import CLI, HARNESS, TIMEOUT_S, USER_TOPICS, WALRUSD, wait_until
 
-SHORT = ["--rate", "500", "--duration", "1s", "--warmup", "200ms"]
+# A run fails if nothing is acknowledged in its window, so the window must outlast a slow fsync.
+SHORT = ["--rate", "500", "--duration", "3s", "--warmup", "200ms"]
 WORKLOAD = """name: sixteen
 topics: 2
 partitionsPerTopic: 8
@@ -222,7 +223,7 @@ class OnACluster(external.ClusterCase, HarnessCase):
     def test_an_openmessaging_workload_runs_with_its_driver_file(self):
         driver = self.write("driver.yaml", DRIVER.format(address=self.address))
         self.harness("run", "--no-gate", self.write("w.yaml", WORKLOAD), "--driver-file", driver,
-                     "--set", "workload.duration=1s")
+                     "--set", "workload.duration=3s")
         self.assert_verified()
         row = self.result()["rows"][0]["row"]
         self.assertEqual((row["durability"], row["workload"]["stream"]["partitions"]), ("disk", 8))
