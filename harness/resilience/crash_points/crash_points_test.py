@@ -42,6 +42,14 @@ class CrashPoints(unittest.TestCase):
         self.assertEqual(result["states"]["checked"], result["states"]["total"])
         self.assertEqual(set(result["states_by_fault"]), {"kill", "power cut", "EIO", "ENOSPC"})
 
+    def test_a_run_that_stalls_before_its_injected_error_is_repeated(self):
+        counter = self.work / "starts"
+        output = self.explore(0, f"stall-once {shlex.quote(str(counter))}", "--faults", "disk-full",
+                              records=8)
+        states = json.loads(output)["crash_points"]["states"]
+        self.assertGreater(counter.stat().st_size, 8)
+        self.assertEqual(states["checked"], states["total"])
+
     def test_a_search_that_is_cut_short_does_not_pass(self):
         self.explore(11, "", "--states", "2")
 

@@ -34,6 +34,11 @@ std::uint64_t append_time_ns(const CrashSearchLimits& limits) {
     return std::max<std::uint64_t>(limits.duration_ns / 3, 5'000'000'000);
 }
 
+// A busy host can exceed the short timeout of a run with an injected error.
+bool has_timed_out_before_fault(const Recording& recording) {
+    return !recording.fault_point && recording.symptom && recording.symptom->is_timeout;
+}
+
 }  // namespace
 
 Result<CrashSearch::Recorded> CrashSearch::record_first_start(std::uint64_t records) {
@@ -257,7 +262,11 @@ Status CrashSearch::check_fault(const QueuedState& queued) {
     // Reading matters only if it made calls, since the fault counts those.
     plan.reads =
         plan.reads && original.activity_at(original.steps[1].point + 1) == SystemActivity::kReading;
-    const auto recorded = recorder_.record(std::move(plan));
+    auto recorded = recorder_.record(plan);
+    if (recorded && has_timed_out_before_fault(**recorded)) {
+        plan.is_patient = true;
+        recorded = recorder_.record(std::move(plan));
+    }
     if (!recorded) return recorded.error();
     const Recorded& faulty = *recorded;
     if (!faulty->fault_point) {

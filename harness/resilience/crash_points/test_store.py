@@ -79,6 +79,17 @@ class Log:
             replace("epoch", b"1", in_place=True)
 
 
+def stall_once(counter_path: str) -> None:
+    """Hangs at the eighth start with an empty directory, as on a busy host."""
+    if not os.path.exists("log"):
+        with open(counter_path, "ab", buffering=0) as counter:
+            counter.write(b".")
+            if counter.tell() == 8:
+                signal.pause()
+
+
+if "stall-once" in DEFECTS:
+    stall_once(DEFECTS[-1])
 log = Log()
 for request in map(json.loads, sys.stdin):
     reply = {"id": request["id"], "ok": True}
