@@ -15,16 +15,18 @@ namespace {
 
 constexpr int kAdminTimeoutS = 2;
 constexpr int kOperationTimeoutS = 10;  // It answers after a few seconds, done or not.
+// A broker gathers its metrics for up to 5 s, and then writes a line for each committed offset.
+constexpr int kMetricsTimeoutS = 15;
 
 std::uint32_t id_of(std::int32_t id) {
     return id < 0 ? kNoBroker : static_cast<std::uint32_t>(id);
 }
 
 httplib::Result get_admin_path(const std::string& host, std::uint16_t admin_port,
-                               const std::string& path) {
+                               const std::string& path, int read_timeout_s = kAdminTimeoutS) {
     httplib::Client client(host, admin_port);
     client.set_connection_timeout(kAdminTimeoutS);
-    client.set_read_timeout(kAdminTimeoutS);
+    client.set_read_timeout(read_timeout_s);
     return client.Get(path);
 }
 
@@ -153,7 +155,7 @@ Status ask_for_checkpoint(const std::string& host, std::uint16_t admin_port,
 }
 
 std::string ask_metrics(const std::string& host, std::uint16_t admin_port) {
-    auto answer = get_admin_path(host, admin_port, "/metrics");
+    auto answer = get_admin_path(host, admin_port, "/metrics", kMetricsTimeoutS);
     return answer && answer->status == 200 ? std::move(answer->body) : "";
 }
 
