@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(walrus VERSION 0.5.0 LANGUAGES C CXX
+project(walrus VERSION 0.6.0 LANGUAGES C CXX
         DESCRIPTION "Crash-safe distributed log and the harness that proves it")
 
 option(WALRUS_BUILD_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})

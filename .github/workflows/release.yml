@@ -1,4 +1,4 @@
-# Builds the Debian packages and the archive for a tag such as v0.5.0, and keeps them as artifacts.
+# Builds the Debian packages and the archive for a tag such as v0.6.0, and keeps them as artifacts.
 # scripts/clean_root.sh runs the same commands without GitHub.
 name: release
 on:

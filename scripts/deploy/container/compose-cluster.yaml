@@ -4,7 +4,7 @@
 # Other services use walrus-1:19092,walrus-2:19092,walrus-3:19092.  If you require TLS or
 # authentication, also change the protocol in WALRUS_KAFKA_LISTENERS.
 x-node: &node
-  image: walrus:0.5.0
+  image: walrus:0.6.0
   build:
     context: ../../..
     dockerfile: scripts/deploy/container/Containerfile

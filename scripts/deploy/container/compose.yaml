@@ -2,7 +2,7 @@
 #   docker compose -f scripts/deploy/container/compose.yaml up -d
 services:
   walrus:
-    image: walrus:0.5.0
+    image: walrus:0.6.0
     build:
       context: ../../..
       dockerfile: scripts/deploy/container/Containerfile

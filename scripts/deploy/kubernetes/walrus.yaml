@@ -109,7 +109,7 @@ spec:
             matchLabels: {app: walrus}
       containers:
         - name: walrus
-          image: walrus:0.5.0
+          image: walrus:0.6.0
           imagePullPolicy: IfNotPresent
           command: [walrusd]
           args:

@@ -2,5 +2,5 @@ apiVersion: v2
 name: walrus
 description: A cluster of Walrus brokers for Kafka clients
 type: application
-version: 0.5.0
-appVersion: 0.5.0
+version: 0.6.0
+appVersion: 0.6.0
