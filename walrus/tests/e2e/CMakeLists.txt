@@ -86,6 +86,7 @@ set(programs
   ../operations/full_disks_test
   ../share/share_groups_test
   ../upgrade/cluster_version_test
+  ../upgrade/released_access_test
   ../upgrade/released_features_test
   ../upgrade/released_test
   ../upgrade/released_transactions_test

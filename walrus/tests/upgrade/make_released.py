@@ -41,6 +41,8 @@ class Maker(Served):
     def __init__(self, servers: list[Walrusd], settings: list[str]):
         super().__init__("run")
         self.servers = servers
+        self.producer = Producer({"bootstrap.servers": self.bootstrap, "batch.num.messages": 10,
+                                  "linger.ms": 5, "log_level": 2})
         self.random = random.Random(1)
         self.records: dict[str, dict[int, dict[int, tuple]]] = {}
         self.starts: dict[str, int] = {}
@@ -61,17 +63,15 @@ class Maker(Served):
         self.manifest["topics"][name] = {"partitions": {}, "configs": named}
         return name
 
-    def produce(self, topic: str, times_ms: list[int], size: int = 0, **options: object) -> None:
+    def produce(self, topic: str, times_ms: list[int], size: int = 0) -> None:
         """A record for each time, one batch for ten; each value with `size` bytes more."""
-        producer = Producer({"bootstrap.servers": self.bootstrap, "batch.num.messages": 10,
-                             "linger.ms": 5, **options})
-        partitions = self.records[topic]
+        producer, partitions = self.producer, self.records[topic]
 
         def keep(error: object, message: object, record: tuple) -> None:
             self.assertIsNone(error)
             partitions[message.partition()][message.offset()] = record
 
-        for number, time_ms in enumerate(times_ms):
+        for number, time_ms in enumerate(times_ms, sum(map(len, partitions.values()))):
             key = None if number % 5 == 0 else f"key {number % 3}".encode()
             value = f"{topic} {number} {self.random.random()}".encode() + b"." * size
             value = None if number % 7 == 3 else value
@@ -125,8 +125,8 @@ class Maker(Served):
     def fill(self) -> None:
         """What has another form than before: old files sorted by topic, and what follows them."""
         topics = [self.create(name=f"mixed-{letter}") for letter in "abcd"]
-        for first in range(0, 800, 8):  # Only small batches are rewritten.
-            times = [START_MS + 1_000 * number for number in range(first, first + 8)]
+        for first in range(0, 800, 2):  # Only runs below 4 KiB are rewritten.
+            times = [START_MS + 1_000 * number for number in range(first, first + 2)]
             for topic in topics:
                 self.produce(topic, times, size=1_500)
         self.delete_before(topics[1], 333)
