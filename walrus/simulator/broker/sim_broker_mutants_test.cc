@@ -68,7 +68,7 @@ constexpr std::array<KnownBug, 24> kKnownBugs = {{
     {Mutant::kShareStateForgetsRuns, "ShareStateForgetsRuns", kQueue, "queue-redelivered"},
     {Mutant::kShareAckBeforeWrite, "ShareAckBeforeWrite", kQueue, "queue-redelivered"},
     {Mutant::kShareLeaderUnconfirmed, "ShareLeaderUnconfirmed", kQueue, "queue-redelivered", 0,
-     false, 229},
+     false, 249},
     {Mutant::kOvertakesForwarded, "OvertakesForwarded", kPipeline, "record-order"},
 }};
 
@@ -109,13 +109,13 @@ struct PastFault {
 };
 
 constexpr std::array<PastFault, 9> kPastFaults = {{
-    {Defect::kCreationDropsPartitions, "CreationDropsPartitions", "-lost", kTopicOperator, 128},
+    {Defect::kCreationDropsPartitions, "CreationDropsPartitions", "-lost", kTopicOperator, 170},
     {Defect::kRefusedCreationOverwrites, "RefusedCreationOverwrites", "topic-torn", kTopicOperator,
-     8},
-    {Defect::kAlterLeftUnfinished, "AlterLeftUnfinished", "topic-torn", kTopicOperator, 497},
-    {Defect::kVoterLeavesUnchecked, "VoterLeavesUnchecked", "quorum-lost", kClusterOperator, 104},
+     10},
+    {Defect::kAlterLeftUnfinished, "AlterLeftUnfinished", "topic-torn", kTopicOperator, 839},
+    {Defect::kVoterLeavesUnchecked, "VoterLeavesUnchecked", "quorum-lost", kClusterOperator, 587},
     {Defect::kRemovalNeedsSpace, "RemovalNeedsSpace", "the space", kSpace, 26},
-    {Defect::kRepairIgnoresSpace, "RepairIgnoresSpace", "disk-filled", kSpace, 409},
+    {Defect::kRepairIgnoresSpace, "RepairIgnoresSpace", "disk-filled", kSpace, 417},
     {Defect::kTimeSearchUnconfirmed, "TimeSearchUnconfirmed", "lookup-missed", kFetches, 36},
     {Defect::kFetchExceedsMaxBytes, "FetchExceedsMaxBytes", "fetch-too-large", kFetches, 2},
     {Defect::kRecoveryForgetsExtents, "RecoveryForgetsExtents", "record-lost", kBucketOperator,

@@ -1,10 +1,12 @@
 // Random faults against clusters of real brokers.  README.md describes the environment variables.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <csignal>
 #include <cstdio>
 #include <ctime>
 #include <set>
+#include <vector>
 
 #include "walrus/base/clock.h"
 #include "walrus/base/coverage_mark.h"
@@ -255,14 +257,20 @@ std::set<std::string_view> required_events() {
 // nor on the speed of the machine, and the test ends as soon as every event has occurred.
 TEST_F(SimBroker, TheSeedsProduceEveryRequiredEvent) {
     constexpr std::uint64_t kLastSeed = 300;
+    // The seeds that have produced the rare events run first, which only saves time.
+    std::vector<std::uint64_t> seeds = {20, 26, 44, 46, 55, 92, 137};
+    for (std::uint64_t seed = 1; seed <= kLastSeed; ++seed)
+        if (std::ranges::count(seeds, seed) == 0) seeds.push_back(seed);
     std::set<std::string_view> missing = required_events();
-    for (std::uint64_t seed = 1; seed <= kLastSeed && !missing.empty(); ++seed) {
+    for (const std::uint64_t seed : seeds) {
+        if (missing.empty()) break;
         const SimulationResult result = replayable_run(options_for_seed(seed));
         ASSERT_EQ(result.violation.value_or(""), "") << "replay: " << replay_command;
         for (const auto& [event, count] : result.counts)
             if (missing.erase(event) > 0) fmt::print("first at seed {}: {}\n", seed, event);
         for (const auto& [name, count] : coverage_marks())
-            if (count > 0) missing.erase(name);
+            if (count > 0 && missing.erase(name) > 0)
+                fmt::print("first at seed {}: {}\n", seed, name);
     }
     for (const std::string_view event : missing)
         ADD_FAILURE() << "no seed up to " << kLastSeed << " has the event: " << event;
