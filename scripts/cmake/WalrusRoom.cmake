@@ -253,8 +253,14 @@ function(walrus_test program)
   target_link_libraries(${program} PRIVATE ${TEST_DEPS} GTest::gtest GTest::gmock
                                            GTest::gtest_main)
   set(timeout 300)
-  if(WALRUS_SANITIZE)
-    set(timeout 1200)  # A search of all states takes five times as long.
+  if(WALRUS_SANITIZE OR TEST_LABEL STREQUAL sim)
+    # Sanitizers make a test five times slower, and scripts/check.sh can run the simulations at idle
+    # priority.
+    set(timeout 1200)
+  endif()
+  if(TEST_LABEL STREQUAL sim AND NOT WALRUS_SANITIZE)
+    # Simulations and searches allocate all the time.  Sanitizers bring their own allocator.
+    target_link_libraries(${program} PRIVATE $<LINK_ONLY:mimalloc>)
   endif()
   gtest_discover_tests(${program} DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT ${timeout}
                        PROPERTIES LABELS ${TEST_LABEL} TIMEOUT ${timeout})

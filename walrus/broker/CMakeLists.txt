@@ -118,7 +118,10 @@ walrus_room(broker
 
 # The same tests, with the partitions in other shards than the main one.
 if(WALRUS_BUILD_TESTS)
-  add_test(NAME broker.sharded COMMAND walrus_broker_test --gtest_brief=1)
-  set_tests_properties(broker.sharded PROPERTIES LABELS unit TIMEOUT 1200
-                       ENVIRONMENT WALRUS_SHARDS=3)
+  # One process would run alone for minutes at the end of a run with sanitizers.
+  foreach(part RANGE 3)
+    add_test(NAME broker.sharded.${part} COMMAND walrus_broker_test --gtest_brief=1)
+    set_tests_properties(broker.sharded.${part} PROPERTIES LABELS unit TIMEOUT 1200 COST 50
+      ENVIRONMENT "WALRUS_SHARDS=3;GTEST_TOTAL_SHARDS=4;GTEST_SHARD_INDEX=${part}")
+  endforeach()
 endif()

@@ -29,9 +29,9 @@ if(WALRUS_BUILD_TESTS)
   add_subdirectory(broker)
 
   walrus_test(walrus_sim_cluster_test LABEL sim SOURCES sim_cluster_test.cc sim_commit_test.cc
-              DEPS walrus::simulator ${allocator})
+              DEPS walrus::simulator)
   walrus_test(walrus_sim_segments_test LABEL sim SOURCES sim_segments_test.cc segment_load_test.cc
-              DEPS walrus::simulator ${allocator})
+              DEPS walrus::simulator)
 
   # What happened to segments, for spec/TraceSegment.tla: scripts/spec.sh.
   add_executable(walrus-segment-trace segment_trace_main.cc)

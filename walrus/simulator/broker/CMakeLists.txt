@@ -18,7 +18,7 @@ walrus_test(walrus_sim_broker_test LABEL sim
                     scripted/raft_races_test.cc scripted/stalled_shard_test.cc
                     scripted/transaction_races_test.cc scripted/single_broker_test.cc
                     scripted/append_order_test.cc checkers/topic_model_test.cc
-            DEPS walrus_broker_simulator ${allocator})
+            DEPS walrus_broker_simulator)
 
 # The same simulation with the known bugs of broker/mutants.h.  Only the sources that have one are
 # compiled a second time.  The linker prefers these copies to the library's, provided that they
@@ -45,7 +45,7 @@ foreach(module cluster_metadata cluster_member cluster_store node_kafka recovery
   list(APPEND mutated_sources ${${module}_defective})
 endforeach()
 walrus_test(walrus_sim_broker_mutants_test LABEL sim SOURCES sim_broker_mutants_test.cc
-            DEPS walrus_broker_simulator ${allocator})
+            DEPS walrus_broker_simulator)
 target_sources(walrus_sim_broker_mutants_test PRIVATE ${mutated_sources})
 target_compile_definitions(walrus_sim_broker_mutants_test
                            PRIVATE WALRUS_BROKER_MUTANTS WALRUS_DEFECTS)
@@ -53,4 +53,4 @@ target_compile_definitions(walrus_sim_broker_mutants_test
 # The known bugs of cluster/metadata/mutants.h that cost progress.  The linker prefers the objects
 # of walrus_cluster_mutants to those in the libraries.
 walrus_test(walrus_sim_progress_test LABEL sim SOURCES sim_progress_test.cc
-            DEPS walrus_cluster_mutants walrus_broker_simulator ${allocator})
+            DEPS walrus_cluster_mutants walrus_broker_simulator)
