@@ -6,15 +6,17 @@
 #     --full      every step below; run it before a release.  In a clean checkout, it skips the
 #                 steps that have passed at this commit on this machine.
 #     --only      only the named steps
-#     --also      these steps after the others
+#     --also      these steps too
 #     --no-setup  install nothing, except the other systems that a step tests
 #     --list      print the steps instead of running them
 #     --slice-deadline SECONDS
 #                 stop the step slice when the whole run has lasted this long.  The slice is then
 #                 reported as stopped, and fails the run only if one of its tests has failed.
-# The default steps are layers, tidy, lint, self-tests, format, gate and spec.  CI adds these:
+# The default steps are layers, tidy, lint, self-tests, format, gate, sim and spec.  gate runs the
+# tests of the optimised build, and adds the step sim for its simulations.  CI adds these:
 #     slow          the tests that gate leaves out: the harness on real systems, released data,
-#                   the manual's remedies, exhaustive searches, benchmarks, and a long simulation
+#                   the manual's remedies and benchmarks.  It adds the step long-sim.
+#     long-sim      exhaustive searches, and a long simulation
 #     faults        kills, pauses and lost disks on real brokers, which have three event loops
 #     rare-faults   every other kind of fault, except those of the object store
 #     java          the Java load generator, and the driver of real Kafka brokers
@@ -40,9 +42,10 @@
 # Examples:
 #   scripts/check.sh --only gate,slow,faults
 #   scripts/check.sh --full --list
-# While tests wait, later steps are built at idle priority.  Logs are kept in build/check/.  The
-# last line is "N passed, N failed": tests, and steps that failed without running any.  The exit
-# code is 0 only when nothing failed.
+# While tests wait, later steps are built at idle priority.  Simulations and model checks also run
+# that way while fault scenarios wait.  Logs are kept in build/check/.  The last line is "N passed,
+# N failed": tests, and steps that failed without running any.  The exit code is 0 only when
+# nothing failed.
 set -euo pipefail
 script=$(realpath "${BASH_SOURCE[0]}")
 cd "${script%/*}/.."
@@ -51,7 +54,9 @@ cd "${script%/*}/.."
 previous_release=3a9baba
 
 rules=(layers tidy lint self-tests format)
-ci_steps=(slow faults rare-faults java object-store upgrade sanitized threads clang-tidy)
+# The steps always run in this order, so the computing steps overlap with those that mostly wait.
+unsliced_steps=("${rules[@]}" gate slow faults rare-faults java object-store upgrade sim long-sim
+    spec sanitized threads clang-tidy)
 # The scenarios come first, so that the other steps are built while they wait.
 sliced_steps=(gray gray-full gray-kafka scenarios partitions mutants known-losses stores
     differential kafka-suite kubernetes spec-full dev-programs dev-scripts tsan fuzz headers)
@@ -69,8 +74,12 @@ declare -A suites=(
     [gray-kafka]=scenarios/suites/gray-failures-kafka.toml
     [gray-full]=scenarios/suites/gray-failures-full.toml
 )
-prepared_steps=" upgrade sanitized threads clang-tidy dev dev-programs dev-scripts tsan fuzz "
-prepared_steps+="headers "
+declare -A added_steps=([gate]=sim [slow]=long-sim)
+# These steps build something that the others do not need.
+building_steps=" upgrade sanitized threads clang-tidy dev dev-programs dev-scripts tsan fuzz "
+building_steps+="headers "
+# These steps only need CPU time, and their results do not depend on how fast they get it.
+computing_steps=" sim long-sim spec spec-full "
 
 # Random tests take a seed that follows from the commit: new ones with every commit, and the same
 # whoever checks it.
@@ -78,8 +87,10 @@ commit=$(git rev-parse HEAD 2>/dev/null) || commit=1
 export WALRUS_SEED=${WALRUS_SEED:-$((16#${commit:0:12}))}
 long_simulation_s=${WALRUS_SIM_SECONDS:-240}
 export WALRUS_SIM_SECONDS=${WALRUS_SIM_SECONDS:-30}
+cache=${XDG_CACHE_HOME:-$HOME/.cache}/walrus
 
-# Prints the named steps, one on each line, and replaces a step that has parts by its parts.
+# Prints the named steps, one on each line, with the steps that they add.  It replaces a step that
+# has parts by its parts.
 expand_steps() {
     local name
     for name in "$@"; do
@@ -88,14 +99,14 @@ expand_steps() {
         elif [[ -n ${part_counts[$name]:-} ]]; then
             seq -f "$name.%g" "${part_counts[$name]}"
         else
-            echo "$name"
+            printf '%s\n' "$name" ${added_steps[$name]:+"${added_steps[$name]}"}
         fi
     done
 }
 mapfile -t slices < <(expand_steps "${sliced_steps[@]}")
 
-steps=("${rules[@]}" gate spec)
-all_steps=("${steps[@]}" "${ci_steps[@]}" "${sliced_steps[@]}")
+steps=("${rules[@]}" gate sim spec)
+all_steps=("${unsliced_steps[@]}" "${sliced_steps[@]}")
 resumes=false
 setup=true
 lists=false
@@ -141,9 +152,14 @@ stoppable_step=
 if [[ -n $slice_deadline_s && " ${steps[*]} " == *" slice "* ]]; then
     stoppable_step=$(expand_steps slice)
 fi
-mapfile -t steps < <(expand_steps "${steps[@]}" | awk '!seen[$0]++')
+mapfile -t steps < <(printf '%s\n' "${unsliced_steps[@]}" dev "${slices[@]}" |
+    grep -Fx "$(expand_steps "${steps[@]}")")
 
 export PATH=$PATH:$PWD/build/tools
+# From version 1.91 on, Cargo can keep compiled crates where all clones find them.  It trusts the
+# times of our own Rust files, so their contents name the directory.
+rust_id=$(find compare harness scenarios -name '*.rs' 2>/dev/null | sort | xargs -r cat | cksum || true)
+export CARGO_BUILD_BUILD_DIR=$cache/cargo/${rust_id%% *}
 # shellcheck source=scripts/checks/report.sh
 source scripts/checks/report.sh
 
@@ -153,12 +169,17 @@ if setarch -R true 2>/dev/null; then as_is=(setarch -R); fi
 
 # Configures a preset once in a run, because its tests may be running while more of it is built.
 configure() {
-    [[ -f $prepared/$1.configured ]] || { cmake --preset "$1" && touch "$prepared/$1.configured"; }
+    [[ -f $prepared/$1.configured ]] ||
+        { locked "$1" cmake --preset "$1" && touch "$prepared/$1.configured"; }
 }
+
+# locked PRESET COMMAND...: runs a command that changes the build directory of a preset.
+locked() { flock --close "$logs/$1.lock" "${@:2}"; }
 
 # build PRESET [TARGET...]
 build() {
-    building configure "$1" && building cmake --build --preset "$1" ${2:+--target "${@:2}"}
+    building configure "$1" &&
+        building locked "$1" cmake --build --preset "$1" ${2:+--target "${@:2}"}
 }
 
 install() { scripts/setup.sh "$@" --without-checks --without-rust; }
@@ -188,7 +209,7 @@ run_suite() {
     [[ $1 != *.* ]] || options=(--shard "$(shard_of "$1")")
     [[ -f $prepared/all ]] || options+=(--background "$preparer")
     rm -rf "build/$1/bundles"
-    build gate walrus-harness walrus-cli walrusd-mutant &&
+    build gate walrus-harness walrus-cli walrusd-mutant && touch "$prepared/waiting" &&
         scripts/checks/suite.py build/gate/harness/walrus-harness "${suites[${1%.*}]}" \
             --out "build/$1/bundles" "${options[@]}" "${@:2}"
 }
@@ -199,6 +220,8 @@ busy_host=(--set check.timeout_multiplier=4)
 run_tests() {
     local name
     mkdir -p "build/$1"
+    # CTest writes a program's list of tests at its first use, and two steps can run at once here.
+    [[ $2 != gate ]] || locked gate ctest --preset gate --show-only >/dev/null || return
     "${as_is[@]}" ctest --preset "$2" --output-junit "$PWD/build/$1/junit.xml" "${@:3}" && return
     scripts/checks/ctest_parts.py failed "build/$1/junit.xml" | while read -r name; do
         echo "To repeat this test: WALRUS_SEED=$WALRUS_SEED" \
@@ -209,8 +232,9 @@ run_tests() {
     return 1
 }
 
-# The steps slow, java and object-store run these tests, and the step gate runs all others.
-slow_tests='^((compare|harness|bench|remedies)\.|Search/|Servers/|e2e\.(released|full_disks)_test$)'
+# The steps slow, long-sim, java and object-store run these tests.  gate and sim run all others.
+slow_tests='^((compare|harness|bench|remedies)\.|Servers/|e2e\.(released|full_disks)_test$)'
+searches='^Search/'
 java_tests='^(compare\.java_client$|Servers/.*/kafka)'
 minio_tests='^(e2e\.(checkpoints|tiering|restore)_test|compare\.object_store_steps)$'
 # The step sanitized leaves these end-to-end tests to dev-scripts.
@@ -237,21 +261,21 @@ build_part() {
 test_part() {
     local numbers other
     # The numbers shift while other programs of the same directory are built.
-    for other in "${steps[@]:1}"; do
+    for other in "${background_steps[@]}"; do
         [[ $other != "${2%-*}"* ]] || building await_prepared "$other"
     done
     numbers=$(select_part tests "$1") && run_tests "$1" "$2" -I "0,0,0,$numbers"
 }
 
-# The long simulation takes the CPU time that the other tests leave.  Ctrl-C reaches it through env.
-slow() {
+# Ctrl-C reaches the long simulation through env.
+long_sim() {
     local simulation code=0
     build gate || return
-    WALRUS_SIM_SECONDS=$long_simulation_s env --default-signal=INT nice -n 19 \
-        timeout --foreground $((10 * long_simulation_s + 60)) \
+    WALRUS_SIM_SECONDS=$long_simulation_s env --default-signal=INT \
+        prlimit --cpu=$((2 * long_simulation_s + 60)) \
         build/gate/walrus/simulator/walrus_sim_segments_test --gtest_filter='*UnderEveryFault' &
     simulation=$!
-    run_tests slow gate -j 4 -R "$slow_tests" -E "$java_tests|$minio_tests" || code=$?
+    run_tests long-sim gate -j 2 -R "$searches" || code=$?
     wait "$simulation" && return "$code"
 }
 
@@ -279,17 +303,38 @@ prepare() {
         dev-programs | dev-scripts) build_part "$1" dev ;;
         tsan) build_part "$1" tsan ;;
         dev | fuzz) build "$1" ;;
+        sim) build gate && run_tests sim gate -j "$(nproc)" -L '^sim$' -E "$searches" ;;
+        long-sim) long_sim ;;
+        spec) check_specification ;;
+        spec-full) check_specification --full --shard "$(shard_of "$1")" ;;
     esac
+}
+
+is_computing() { [[ $computing_steps == *" ${1%.*} "* ]]; }
+
+# Prints the steps that are prepared in the background.  A computing step is one of them only if it
+# can run beside fault scenarios, because other load on the host would starve it at idle priority.
+plan_background() {
+    local name follows_scenarios=false
+    for name in "${steps[@]}"; do
+        if is_computing "$name"; then
+            if $follows_scenarios; then echo "$name"; fi
+        elif [[ $name != "${steps[0]}" && $building_steps == *" ${name%.*} "* ]]; then
+            echo "$name"
+        fi
+        [[ -z ${suites[${name%.*}]:-} ]] || follows_scenarios=true
+    done
 }
 
 # Prepares the steps in their order, and leaves the log, the result and the CPU seconds of each.
 prepare_all() {
     local name self=$BASHPID before
     chrt --idle --pid 0 "$self" || renice 19 "$self" || true
-    for name in "${steps[@]:1}"; do
-        [[ $prepared_steps == *" ${name%.*} "* ]] || continue
+    for name in "${background_steps[@]}"; do
         # The first step builds for itself, and two builds must not share a directory.
         while [[ ! -f $prepared/started ]] && kill -0 $$; do sleep 1; done
+        # Beside other tests, a computing step would get no CPU time, and its tests would time out.
+        while is_computing "$name" && [[ ! -f $prepared/waiting ]] && kill -0 $$; do sleep 1; done
         before=$(cpu_seconds "$self")
         if prepare "$name" >"$prepared/$name.log" 2>&1; then touch "$prepared/$name.ok"; fi
         echo $(($(cpu_seconds "$self") - before)) >"$prepared/$name"
@@ -299,7 +344,10 @@ prepare_all() {
 
 # The work gets its own process group, so that all of it ends with this script.
 start_preparing() {
+    local name
     rm -rf "$prepared" && mkdir "$prepared"
+    for name in "${steps[@]}"; do rm -f "build/$name/junit.xml"; done
+    mapfile -t background_steps < <(plan_background)
     preparer=$(
         set -m
         prepare_all </dev/null >"$logs/prepare.log" 2>&1 &
@@ -312,20 +360,25 @@ await_prepared() {
     while [[ ! -f $prepared/$1 && ! -f $prepared/all ]] && kill -0 "$preparer"; do sleep 1; done
 }
 
-# Waits for the background work of a step, prints its log and returns its result.
+# Waits for the background work of a step, prints its log and returns its result.  If the step has
+# none, it does that work now.
 finish_preparing() {
-    [[ $prepared_steps == *" ${1%.*} "* ]] || return 0
-    if [[ $1 == "${steps[0]}" ]]; then
-        (prepare "$1")
-    else
-        await_prepared "$1"
-        cat "$prepared/$1.log" && [[ -f $prepared/$1.ok ]]
+    if [[ " ${background_steps[*]} " != *" $1 "* ]]; then
+        prepare "$1"
+        return
     fi
+    if is_computing "$1"; then touch "$prepared/waiting"; fi
+    await_prepared "$1"
+    cat "$prepared/$1.log" && [[ -f $prepared/$1.ok ]]
 }
 
 run_step() {
     local code=0
-    building finish_preparing "$1" || code=$?
+    if is_computing "$1"; then
+        finish_preparing "$1" || code=$?
+    else
+        building finish_preparing "$1" || code=$?
+    fi
     touch "$prepared/started"
     ((code == 0)) || return "$code"
     case ${1%.*} in
@@ -334,10 +387,10 @@ run_step() {
         lint) scripts/lint.py ;;
         self-tests) python3 -B -m unittest discover -s scripts -p '*_test.py' ;;
         format) check_format ;;
-        gate) build gate && run_tests gate gate -E "$slow_tests|$minio_tests" ;;
-        spec) check_specification ;;
-        spec-full) check_specification --full --shard "$(shard_of "$1")" ;;
-        slow) slow ;;
+        gate) build gate && run_tests gate gate -LE '^sim$' -E "$slow_tests|$minio_tests" ;;
+        slow)
+            build gate && run_tests slow gate -j 4 -R "$slow_tests" -E "$java_tests|$minio_tests"
+            ;;
         faults | rare-faults)
             run_suite "$1" --jobs 4 "${busy_host[@]}" --set system.0.settings.broker.loops=3
             ;;
@@ -352,7 +405,7 @@ run_step() {
             ;;
         sanitized) run_tests sanitized dev -L '^e2e$' -E "$slow_when_sanitized" ;;
         threads) build gate walrus-cli && run_tests threads threads ;;
-        clang-tidy | headers) ;;
+        sim | long-sim | spec | spec-full | clang-tidy | headers) ;;
         dev | fuzz) run_tests "$1" "$1" ;;
         dev-programs) test_part "$1" dev ;;
         dev-scripts) install_kafka && install --with-minio && test_part "$1" dev ;;
@@ -395,7 +448,7 @@ is_clean() {
 }
 
 # The directory has a file for each step that has passed at this commit, in any clone.
-passed_steps=${XDG_CACHE_HOME:-$HOME/.cache}/walrus/passed/$commit
+passed_steps=$cache/passed/$commit
 began_clean=false
 if is_clean; then began_clean=true; fi
 if $resumes && $began_clean; then
@@ -417,6 +470,8 @@ fi
 
 mkdir -p "$logs" "${passed_steps%/*}"
 find "${passed_steps%/*}" -mindepth 1 -mtime +30 \( -type f -o -empty \) -delete
+mkdir -p "$CARGO_BUILD_BUILD_DIR" && touch "$CARGO_BUILD_BUILD_DIR"
+find "$cache/cargo" -mindepth 1 -maxdepth 1 -mtime +30 -exec rm -r {} +
 steps_left=${#steps[@]}
 if ! $setup || step setup scripts/setup.sh; then
     start_preparing

@@ -124,6 +124,10 @@ class Coverage(InClone):
         self.command("env", f"PATH={self.clone}:/usr/bin:/bin", "scripts/check.sh", "--no-setup",
                      "--only", "tsan")
 
+    def test_the_steps_gate_and_slow_include_their_simulations(self):
+        self.assertEqual(list(self.steps("scripts/check.sh", "--only", "slow,gate")),
+                         ["gate", "slow", "sim", "long-sim"])
+
     def test_the_parts_hold_each_program_once(self):
         for count in range(12):
             items = list(range(count))
@@ -156,10 +160,42 @@ class Results(InClone):
 
     def test_a_failure_in_the_background_fails_its_step(self):
         self.script("scripts/build_release.sh", "echo the release does not compile; false")
-        for steps in ("layers,upgrade", "upgrade,layers"):
+        for steps in ("layers,upgrade", "upgrade"):
             output = self.check(steps, code=1)
             self.assertIn("the release does not compile", output)
             self.assertRegex(output, r"(?m)^upgrade +FAILED")
+
+    def run_simulations(self, steps, scenarios, simulations, code=0):
+        """Runs the steps with these commands in place of the fault scenarios and of CTest."""
+        self.script("cmake", "true")
+        self.script("scripts/checks/suite.py", scenarios)
+        self.script("ctest", f'case "$*" in *--show-only*) ;; *) {simulations} ;; esac')
+        return self.command("env", f"PATH={self.clone}:/usr/bin:/bin", "scripts/check.sh",
+                            "--no-setup", "--only", steps, code=code)
+
+    def test_simulations_run_while_scenarios_wait_and_keep_their_own_result(self):
+        # The scenarios end only after the simulations have run.
+        scenarios = "timeout 600 sh -c 'until test -e ran; do sleep 0.1; done' && rm ran"
+        junit = """echo '<testsuite tests="7" failures="0" disabled="0" skipped="0"/>' """
+        output = self.run_simulations("sim,faults", scenarios,
+                                      f"{junit} >build/sim/junit.xml; touch ran")
+        self.assertRegex(output, r"(?m)^faults +ok.*\nsim +ok( +\d+){3} +7 ")
+        output = self.run_simulations("sim,faults", scenarios,
+                                      "echo a record was lost; touch ran; false", code=1)
+        self.assertRegex(output, r"(?s)a record was lost.*\nfaults +ok.*\nsim +FAILED")
+
+    def test_simulations_run_if_the_scenarios_could_not_be_built(self):
+        self.script("cmake", 'case "$*" in *--target*) false ;; esac')
+        self.script("ctest", "true")
+        output = self.command("env", f"PATH={self.clone}:/usr/bin:/bin", "scripts/check.sh",
+                              "--no-setup", "--only", "faults,sim", code=1)
+        self.assertRegex(output, r"(?m)^faults +FAILED.*\nsim +ok")
+
+    def test_without_scenarios_the_simulations_keep_their_priority(self):
+        self.run_simulations("layers,sim", "false", 'chrt -p $$ >../policy')
+        own = subprocess.run(["chrt", "-p", str(os.getpid())], capture_output=True, text=True)
+        self.assertEqual(re.findall(r"SCHED_\w+", (self.home / "policy").read_text()),
+                         re.findall(r"SCHED_\w+", own.stdout))
 
     def run_slice(self, test, deadline_s, code):
         """Runs the step fuzz as CI's slice, with `test` in place of CTest."""

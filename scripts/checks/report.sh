@@ -91,7 +91,6 @@ step() {
     step_skipped=0
     step_stopped=false
     printf -- '-- %-15s (at %d s)\n' "$name" "$SECONDS"
-    rm -f "build/$name/junit.xml"
     show_progress "$log" &
     local reporter=$!
     "$@" >"$log" 2>&1 || result=FAILED
@@ -150,9 +149,9 @@ junit_number() { sed -n "0,/$1=\"/s/.*$1=\"\([0-9]*\)\".*/\1/p" "$2"; }
 
 # building COMMAND...: runs it, and counts its time as the step's build time.
 building() {
-    local begin=$SECONDS code=0
+    local begin=$SECONDS before_s=${step_build_s:-0} code=0
     "$@" || code=$?
-    step_build_s=$((${step_build_s:-0} + SECONDS - begin))
+    step_build_s=$((before_s + SECONDS - begin))
     return "$code"
 }
 
