@@ -160,6 +160,10 @@ class Advice(FileCase):
                 self.assertIn(f'{table}: unknown key "record_size" (did you mean "payload_bytes"?)',
                               self.validate(f"{scenario}{table}\nrecord_size = 100\n"))
 
+    def test_a_misspelled_override_is_not_blamed_on_the_file(self):
+        self.assertIn('s.toml with --set: [load]: unknown key "durabilty"',
+                      harness("validate", self.write(RESILIENCE), "--set=load.durabilty=process"))
+
     def test_a_misplaced_key_is_told_its_place(self):
         output = self.validate(RESILIENCE + "nodes = 3\nrate = 5\nseed = 1\n")
         for advice in ("settings.nodes under [[system]]", "workload table", "top of the file"):

@@ -28,7 +28,9 @@ Result<Workspace> Workspace::create(const std::string& bundle, const std::string
     std::error_code error;
     if (fs::exists(bundle + "/result.json", error)) {
         return Error{Errc::kAlreadyExists,
-                     fmt::format("{} already contains a bundle; choose another --out", bundle)};
+                     fmt::format("{} already contains a bundle; choose another --out, or delete "
+                                 "that directory",
+                                 bundle)};
     }
     Workspace workspace;
     workspace.bundle_ = bundle;

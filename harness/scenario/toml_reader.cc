@@ -123,7 +123,9 @@ std::string unknown_key_advice(std::string_view key, std::string_view where,
 }  // namespace
 
 void Problems::add(std::uint64_t line, std::string_view what) {
-    std::string text = fmt::format("{}:{}: {}", path_, line, what);
+    // A key or value that --set has supplied has no line in the file.
+    std::string text = line == 0 ? fmt::format("{} with --set: {}", path_, what)
+                                 : fmt::format("{}:{}: {}", path_, line, what);
     if (lines_.empty() || lines_.back() != text) lines_.push_back(std::move(text));
 }
 

@@ -306,10 +306,9 @@ private:
                           .only_suspects = selected.has_value(),
                           .took_ns = machine_clock().monotonic_ns() - pair_begin_ns});
             options_.progress(
-                selected ? fmt::format("{}, pair {} of the suspected benchmarks: {} rows are "
-                                       "undecided",
+                selected ? fmt::format("{}, pair {} of the suspected benchmarks: {} undecided",
                                        label_of(index), next->index + 1, undecided)
-                         : fmt::format("{}, pair {}: {} rows are undecided", label_of(index),
+                         : fmt::format("{}, pair {}: {} undecided", label_of(index),
                                        pairs_taken[index], undecided));
         }
         end_session(session, budget_warning_, result_);

@@ -29,8 +29,8 @@ std::string url_path_of_key(std::string_view key) {
 Status ObjectStoreServer::check_present() {
     if (run_to_end({.arguments = {"minio", "--version"}}, kStartTimeoutMs)) return {};
     return Error{Errc::kUnsupported,
-                 "object_store needs the program minio on PATH; scripts/setup.sh --with-minio puts "
-                 "it into build/tools"};
+                 "object_store needs the program minio on PATH; install MinIO (in a clone of "
+                 "Walrus, scripts/setup.sh --with-minio puts it into build/tools)"};
 }
 
 Result<std::unique_ptr<ObjectStoreServer>> ObjectStoreServer::start(
