@@ -158,7 +158,8 @@ mapfile -t steps < <(printf '%s\n' "${unsliced_steps[@]}" dev "${slices[@]}" |
 export PATH=$PATH:$PWD/build/tools
 # From version 1.91 on, Cargo can keep compiled crates where all clones find them.  It trusts the
 # times of our own Rust files, so their contents name the directory.
-rust_id=$(find compare harness scenarios -name '*.rs' 2>/dev/null | sort | xargs -r cat | cksum || true)
+rust_id=$(find compare harness scenarios -name '*.rs' 2>/dev/null | sort | xargs -r cat | cksum) ||
+    true
 export CARGO_BUILD_BUILD_DIR=$cache/cargo/${rust_id%% *}
 # shellcheck source=scripts/checks/report.sh
 source scripts/checks/report.sh
