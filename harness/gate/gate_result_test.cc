@@ -111,6 +111,24 @@ TEST(GateResultTest, OneMoreFlushFailsUnlessItIsAccepted) {
     EXPECT_EQ(result.end(), GateEnd::kPassed);
 }
 
+TEST(GateResultTest, TheCommentShowsAcceptedLossesWithoutUnfolding) {
+    GatedRow slower = row_with(GateVerdict::kNoRegression, -0.4);
+    slower.accepted = Accepted{.row = slower.id, .share = 0.5, .reason = "checksums"};
+    GatedRow unchanged = row_with(GateVerdict::kNoRegression, 0);
+    unchanged.accepted = Accepted{.row = unchanged.id, .share = 0.5, .reason = "a precaution"};
+    GateResult result = result_with({slower, unchanged});
+    result.programs = {engine_with_flushes(1, 2)};
+    CountedCost& flushes = result.programs[0].costs[0];
+    flushes.limit = 1.5;
+    flushes.accepted = Accepted{.row = flushes.id, .share = 1.5, .reason = "a second file"};
+    const std::string text = gate_markdown(result);
+    EXPECT_THAT(text, StartsWith("**Performance: no regression, 2 accepted losses**"));
+    const std::string unfolded = text.substr(0, text.find("<details>"));
+    EXPECT_THAT(unfolded, HasSubstr("checksums"));
+    EXPECT_THAT(unfolded, HasSubstr("a second file"));
+    EXPECT_THAT(unfolded, Not(HasSubstr("a precaution")));
+}
+
 TEST(GateResultTest, TheCommentLeadsWithTheVerdictAndSaysHowToAcceptALoss) {
     GatedRow lost = row_with(GateVerdict::kRegressed, -0.12);
     for (const double base : {1800, 2000, 2200}) {

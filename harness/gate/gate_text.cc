@@ -21,6 +21,7 @@ struct Measured {
     std::string errors;
     std::string detectable = {};  // The short form of `errors`, for the terminal.
     bool notable = false;         // Not as it was, or not known.
+    bool is_accepted = false;     // It is worse, and a commit message allows that.
 };
 
 const Cells kTitles = {"", "base", "head", "change [95 %]", "verdict"};
@@ -52,12 +53,15 @@ std::vector<Measured> rows_of(const GateResult& result) {
     std::vector<Measured> lines;
     for (const GatedRow& row : result.rows) {
         const Middles middles = middles_of(row);
+        const bool passed = row.outcome.verdict == GateVerdict::kNoRegression &&
+                            row.failed.empty() && row.left_out.empty();
+        const bool is_accepted = passed && row.accepted && row.outcome.change.high < 0;
         lines.push_back(
             {.cells = {row.name, middles.base, middles.head, change_text(row), verdict_of(row)},
              .errors = known_errors(row),
              .detectable = detectable_text(row),
-             .notable = row.outcome.verdict != GateVerdict::kNoRegression || !row.failed.empty() ||
-                        !row.left_out.empty()});
+             .notable = !passed || is_accepted,
+             .is_accepted = is_accepted});
     }
     return lines;
 }
@@ -72,11 +76,13 @@ std::vector<Measured> costs_of(const GateResult& result) {
                  .notable = true});
         }
         for (const CountedCost& cost : program.costs) {
+            const bool is_accepted = cost.accepted && !cost.regressed() && cost.change.rise > 0;
             lines.push_back(
                 {.cells = {cost_title(program, cost), amount(cost.change.base),
                            amount(cost.change.head), percent(cost.change.rise), verdict_of(cost)},
                  .errors = "",
-                 .notable = cost.regressed() || cost.improved()});
+                 .notable = cost.regressed() || cost.improved() || is_accepted,
+                 .is_accepted = is_accepted});
         }
     }
     return lines;
@@ -198,6 +204,9 @@ std::string gate_headline(const GateResult& result) {
     if (result.end() != GateEnd::kNothing)
         add(all.left_out, "row not measured", "rows not measured");
     if (result.has_doubts && parts.empty()) parts.emplace_back("inconclusive");
+    const auto accepted = std::ranges::count_if(rows_of(result), &Measured::is_accepted) +
+                          std::ranges::count_if(costs_of(result), &Measured::is_accepted);
+    add(static_cast<int>(accepted), "accepted loss", "accepted losses");
     add(all.improved, "improvement", "improvements");
     return fmt::format("{}", fmt::join(parts, ", "));
 }
