@@ -268,11 +268,13 @@ test_part() {
     numbers=$(select_part tests "$1") && run_tests "$1" "$2" -I "0,0,0,$numbers"
 }
 
-# Ctrl-C reaches the long simulation through env.
+# Ctrl-C reaches the long simulation through env.  Its CPU limit ends a loop, and its time limit
+# ends a deadlock.  The time limit is wide, because the simulation can run at idle priority.
 long_sim() {
     local simulation code=0
     build gate || return
     WALRUS_SIM_SECONDS=$long_simulation_s env --default-signal=INT \
+        timeout --foreground --verbose $((long_simulation_s + 3600)) \
         prlimit --cpu=$((2 * long_simulation_s + 60)) \
         build/gate/walrus/simulator/walrus_sim_segments_test --gtest_filter='*UnderEveryFault' &
     simulation=$!

@@ -197,14 +197,14 @@ class Results(InClone):
         self.assertEqual(re.findall(r"SCHED_\w+", (self.home / "policy").read_text()),
                          re.findall(r"SCHED_\w+", own.stdout))
 
-    def run_slice(self, test, deadline_s, code):
-        """Runs the step fuzz as CI's slice, with `test` in place of CTest."""
+    def run_slice(self, test, deadline_s, code, steps="slice", build="true"):
+        """Runs the step fuzz as CI's slice, with these commands in place of CTest and CMake."""
         index = list(self.full()).index("fuzz") - list(self.full()).index("gray")
         self.script("git", f'test "$1" = status || echo {index:012x}')
-        self.script("cmake", "true")
+        self.script("cmake", build)
         self.script("ctest", test)
         return self.command("env", f"PATH={self.clone}:/usr/bin:/bin", "scripts/check.sh",
-                            "--no-setup", "--only", "slice", "--slice-deadline", str(deadline_s),
+                            "--no-setup", "--only", steps, "--slice-deadline", str(deadline_s),
                             code=code)
 
     def test_a_slice_that_reaches_its_deadline_is_stopped_and_does_not_count_as_passed(self):
@@ -223,6 +223,14 @@ class Results(InClone):
         self.script("sleep", "until grep -qs Failed build/check/fuzz.log; do :; done")
         output = self.run_slice("echo 'Test #1: a ***Failed'; exec tail -f /dev/null", 1, code=1)
         self.assertRegex(output, r"(?m)^fuzz +FAILED")
+
+    def test_a_failure_in_the_background_fails_a_stopped_slice(self):
+        # The wait for the deadline ends as soon as the background work has printed its failure.
+        self.script("sleep", 'test "$1" != 0.2 || '
+                             "until grep -qs FAILED build/check/prepared/fuzz.log; do :; done")
+        output = self.run_slice("true", 1, code=1, steps="layers,slice",
+                                build="echo 'FAILED: a.o'; exec tail -f /dev/null")
+        self.assertRegex(output, r"(?s)FAILED: a.o.*\nfuzz +FAILED")
 
     def suite(self, rows, harness_code, *options, code):
         self.script("harness", f"printf '{rows}'; exit {harness_code}")

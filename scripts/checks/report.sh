@@ -95,6 +95,10 @@ step() {
     local reporter=$!
     "$@" >"$log" 2>&1 || result=FAILED
     kill "$reporter" 2>/dev/null || true
+    # A step prints the log of its background work only after that work has ended.
+    if $step_stopped && [[ -f $prepared/$name.log && ! -f $prepared/$name ]]; then
+        cat "$prepared/$name.log" >>"$log"
+    fi
     if $step_stopped && [[ $result == FAILED ]] && ! shows_failure "$log"; then
         result=stopped
         remarks+=("$name: stopped at the deadline ($(progress_of "$log")), so it has no result."
