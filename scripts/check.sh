@@ -61,7 +61,7 @@ unsliced_steps=("${rules[@]}" gate slow faults rare-faults java object-store upg
 sliced_steps=(gray gray-full gray-kafka scenarios partitions mutants known-losses stores
     differential kafka-suite kubernetes spec-full dev-programs dev-scripts tsan fuzz headers)
 declare -A part_counts=([scenarios]=3 [dev-programs]=4 [dev-scripts]=3 [tsan]=2 [gray-kafka]=3
-    [gray-full]=7 [known-losses]=2 [spec-full]=4 [kafka-suite]=4)
+    [gray-full]=7 [known-losses]=2 [spec-full]=4 [kafka-suite]=4 [stores]=3)
 declare -A suites=(
     [faults]=scenarios/suites/quick.toml
     [rare-faults]=scenarios/suites/rare-faults.toml
@@ -429,7 +429,7 @@ run_step() {
             ;;
         stores)
             build gate walrus-harness && scenarios/known/stores/check_stores.py --states 450 \
-                --harness build/gate/harness/walrus-harness
+                --harness build/gate/harness/walrus-harness --shard "$(shard_of "$1")"
             ;;
         scenarios)
             install_kafka && install --with-minio && run_suite "$1" --jobs 3 "${busy_host[@]}"

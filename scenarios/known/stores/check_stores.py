@@ -100,6 +100,14 @@ def explore(store: str, harness: str, work: Path, options: list[str]) -> bool:
     return is_expected
 
 
+def shard(text: str) -> slice:
+    """Parses K/N."""
+    number, count = map(int, text.split("/"))
+    if not 1 <= number <= count:
+        raise ValueError(text)
+    return slice(number - 1, None, count)
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -111,9 +119,14 @@ def main() -> int:
                         help="time limit for each store (default: %(default)s)")
     parser.add_argument("--states", help="maximum number of states for each store (default: all)")
     parser.add_argument("--seed", default="1", help="seed of the search (default: %(default)s)")
+    parser.add_argument("--shard", type=shard, default="1/1", metavar="K/N",
+                        help="explore only the Kth of N parts of the stores")
     arguments = parser.parse_args()
     if unknown := set(arguments.stores) - set(STORES):
         parser.error(f"unknown store {min(unknown)}; choose from {', '.join(STORES)}")
+    stores = (arguments.stores or list(STORES))[arguments.shard]
+    if not stores:
+        parser.error("this part has no store; use fewer parts")
     if not shutil.which(arguments.harness):
         parser.error(f"cannot find {arguments.harness}; pass its path with --harness")
     work = arguments.work.resolve()
@@ -128,7 +141,7 @@ def main() -> int:
     if arguments.states:
         options += ["--states", arguments.states]
     results = []
-    for store in arguments.stores or list(STORES):
+    for store in stores:
         try:
             install(store, work)
         except (OSError, subprocess.CalledProcessError) as error:
