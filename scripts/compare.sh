@@ -49,8 +49,8 @@ if $published; then
     "${publish[@]}" --list
 fi
 
-# The default scenarios must end within 20 minutes from a fresh clone.  So the harness is built
-# without fault injection, and on a busy machine a disturbed repetition is counted and labelled.
+# A new user waits for the default scenarios, so the harness is built without fault injection.  On a
+# busy machine, a disturbed repetition is counted and labelled instead of repeated.
 everything=ON
 if ! $published && [[ ${#scenarios[@]} -eq 0 ]]; then
     scenarios=(scenarios/compare/engine-quick.toml scenarios/compare/usual-quick.toml)
