@@ -51,17 +51,6 @@ TEST_F(LossExplanationTest, ARevertedDirectoryExplainsTheFilesBelowIt) {
                               HasSubstr("the data directory was never synced")));
 }
 
-TEST_F(LossExplanationTest, Ext4IsSuggestedOnlyForAChangeThatMayExplainTheLoss) {
-    cut_.changes = {
-        {.operation = "create", .path = "lock", .directory = ".", .is_kept_by_ext4 = true}};
-    EXPECT_THAT(text(), HasSubstr("would have kept the creation of lock"));
-    cut_.discarded_records = {{"t/0.log", {{0, 2, 2}}}};
-    EXPECT_THAT(text(), Not(HasSubstr("ext4")));
-    cut_.changes.push_back(
-        {.operation = "mkdir", .path = "t", .directory = ".", .is_kept_by_ext4 = true});
-    EXPECT_THAT(text(), HasSubstr("would have kept the creation of t."));
-}
-
 TEST_F(LossExplanationTest, DiscardedRecordsThatWereNotLostBlameNoFile) {
     cut_.discarded_records = {{"copy", {{0, 0, 2}, {1, 2, 2}}}};
     cut_.newest_file = "wal";

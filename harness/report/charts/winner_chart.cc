@@ -284,9 +284,9 @@ std::string winner_chart(const RunResult& result) {
         WinnerDrawing(bars, layout, svg).draw({});
         drawings += svg.finish();
     }
-    if (std::ranges::any_of(bars, &WinnerBar::is_drawn))
-        drawings += fmt::format("<figcaption><span>{}</span></figcaption>\n", kWinnerScale);
-    return fmt::format("<figure class=\"chart\">\n{}</figure>\n", drawings);
+    return fmt::format(
+        "<figure class=\"chart\">\n{}<figcaption><span>{}</span></figcaption>\n</figure>\n",
+        drawings, kWinnerScale);
 }
 
 std::string winner_svg(std::span<const RunResult> results) {
@@ -295,10 +295,9 @@ std::string winner_svg(std::span<const RunResult> results) {
     // Pointers into one bundle's files would be ambiguous here.
     for (WinnerBar& bar : bars)
         bar.mark = {.title = bar.mark.title.substr(0, bar.mark.title.find('\n'))};
+    std::vector<std::string> notes = {kWinnerScale};
     const std::size_t hidden =
         std::erase_if(bars, [](const WinnerBar& bar) { return !bar.is_drawn(); });
-    std::vector<std::string> notes;
-    if (!bars.empty()) notes.emplace_back(kWinnerScale);
     if (hidden > 0) {
         notes.push_back(fmt::format(
             "Not shown: {} comparison{} without a verdict. The report gives the reason.", hidden,

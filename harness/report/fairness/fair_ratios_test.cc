@@ -64,12 +64,10 @@ TEST_F(FairRatiosTest, ThePictureShowsOnlyVerdictsAndNeedsNoBrowser) {
     use_row(kMaximumRate);
     result.rows[0].row.name = "the row";
     EXPECT_THAT(winner_svg({&result, 1}), HasSubstr(">the row<"));
-    EXPECT_THAT(winner_svg({&result, 1}), HasSubstr("Bars show"));
     theirs()[0].write.effective_config["warm_up"] = "not yet stable after 156 s";
     const std::string picture = winner_svg({&result, 1});
     EXPECT_THAT(picture, Not(HasSubstr(">the row<")));
     EXPECT_THAT(picture, HasSubstr("1 comparison without a verdict"));
-    EXPECT_THAT(picture, Not(HasSubstr("Bars show")));
     EXPECT_THAT(picture, Not(HasSubstr("var(")));
 }
 

@@ -54,14 +54,6 @@ std::string directory_text(const std::string& directory) {
     return directory == "." ? "the data directory" : "the directory " + printable(directory);
 }
 
-// Returns true if the change affects the file or one of the directories above it.
-bool affects(const RevertedChange& change, const std::string& path) {
-    const auto is_on_path = [&](const std::string& name) {
-        return name == path || path.starts_with(name + "/");
-    };
-    return is_on_path(change.path) || is_on_path(change.new_path);
-}
-
 // Returns a sentence for each missing sync that affected the file.
 std::string causes_text(const PowerCutRecord& cut, const std::string& path) {
     std::string text;
@@ -72,9 +64,13 @@ std::string causes_text(const PowerCutRecord& cut, const std::string& path) {
             file.was_removed ? " of an earlier file of this name" : "", last_sync_text(file.sync));
         if (file.had_failed_sync) text += " A sync of some of those bytes had failed with EIO.";
     }
+    const auto is_on_path = [&](const std::string& name) {
+        return name == path || path.starts_with(name + "/");
+    };
     // The latest change gave the file its present path.
-    const auto change = std::find_if(cut.changes.rbegin(), cut.changes.rend(),
-                                     [&](const auto& each) { return affects(each, path); });
+    const auto change = std::find_if(cut.changes.rbegin(), cut.changes.rend(), [&](const auto& c) {
+        return is_on_path(c.path) || is_on_path(c.new_path);
+    });
     if (change == cut.changes.rend()) return text;
     // The system was syncing the directory, so the missing sync of the file is the likelier cause.
     if (change->directory_sync.was_interrupted && !text.empty()) return text;
@@ -123,17 +119,10 @@ std::string unexplained_finding(const PowerCutRecord& cut, std::uint64_t count) 
                               last_sync_text(cut.newest_file_sync));
 }
 
-// Names the first reverted change that ext4 would have kept, if there is one.  If the blamed files
-// explain the whole loss, only their changes count.
-void add_disk_model_finding(LossExplanation& explanation, bool is_explained) {
+// Names the first reverted change that ext4 would have kept, if there is one.
+void add_disk_model_finding(LossExplanation& explanation) {
     for (const PowerCutRecord* cut : explanation.cuts) {
-        const auto kept = std::ranges::find_if(cut->changes, [&](const RevertedChange& change) {
-            const auto is_affected = [&](const BlamedFile& file) {
-                return file.cut == cut && affects(change, file.path);
-            };
-            return change.is_kept_by_ext4 &&
-                   (!is_explained || std::ranges::any_of(explanation.files, is_affected));
-        });
+        const auto kept = std::ranges::find(cut->changes, true, &RevertedChange::is_kept_by_ext4);
         if (kept == cut->changes.end()) continue;
         explanation.findings.push_back(fmt::format(
             "This run used the disk model posix. On ext4, a later sync would have kept {}. To test "
@@ -225,7 +214,7 @@ LossExplanation explain_loss(const History& history, const HistoryVerdict& verdi
     for (const PowerCutRecord& cut : history.power_cuts) {
         if (mentioned.contains(&cut)) explanation.cuts.push_back(&cut);
     }
-    add_disk_model_finding(explanation, !files.empty() && unexplained_count == 0);
+    add_disk_model_finding(explanation);
     return explanation;
 }
 
