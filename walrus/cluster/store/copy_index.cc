@@ -21,7 +21,7 @@ bool absorb(Place& place, const Place& next) {
 
 }  // namespace
 
-void CopyIndex::add(const cluster::Mark& before, Offset at, std::int64_t latest_ms) {
+void CopyIndex::add(const records::Mark& before, Offset at, std::int64_t latest_ms) {
     const bool due = places_.empty() || before.bytes - places_.back().bytes >= kEveryBytes ||
                      before.length - places_.back().length >= kEveryRecords;
     if (!due) {
