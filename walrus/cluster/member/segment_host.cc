@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "walrus/base/log.h"
@@ -57,6 +58,8 @@ void SegmentHost::start() {
     node.copy_headroom = [this](const cluster::SegmentKey& key) {
         return store_of(key).budget().balance().copy_headroom_bytes;
     };
+    node.lost_power = std::ranges::any_of(
+        stores_.online(), [](StoreHost* host) { return host->store().wals().lost_power(); });
     ShardStores::Restored restored = stores_.restore();
     node_ = std::make_unique<cluster::SegmentNode>(node, state_, std::move(restored.active),
                                                    restored.retired);
@@ -99,7 +102,12 @@ Status SegmentHost::close() {
 void SegmentHost::tick(std::uint64_t wall_ms) {
     ++ticks_;
     node_->tick(wall_ms);
-    for (StoreHost* const host : stores_.online()) host->tick(*node_);
+    const auto vanished = node_->take_vanished_replicas();
+    for (StoreHost* const host : stores_.online()) {
+        host->tick(*node_);
+        // After a failure, the next start merely assumes another power failure.
+        if (vanished) std::ignore = host->store().record_vanished(*vanished);
+    }
     if (placement_.has_several_stores()) mover_->tick();
 }
 

@@ -32,7 +32,7 @@ struct SegmentFrame {
 void send_frame(net::FrameSender& transport, SegmentFrame frame);
 
 struct SegmentHostOptions {
-    cluster::SegmentNodeOptions node;  // The host fills in `disk` and `is_lost`.
+    cluster::SegmentNodeOptions node;  // The host fills in what it learns from its stores.
     // So long a confirmation is waited for; who is cut off never gets it.
     std::uint64_t confirm_ticks = 40;
     std::function<void(SegmentFrame)> send;

@@ -70,10 +70,9 @@ void TestMembers::kill(cluster::NodeId id) {
     it.transport.reset();
 }
 
-void TestMembers::cut_power(cluster::NodeId id) {
+void TestMembers::cut_power(cluster::NodeId id, testing::Unsynced unsynced) {
     TestNode& it = node(id);
-    auto survivor = it.disk->after_crash(
-        {testing::CrashKind::kPower, testing::Unsynced::kTorn512, it.random->next()});
+    auto survivor = it.disk->after_crash({testing::CrashKind::kPower, unsynced, it.random->next()});
     kill(id);
     it.disk = std::move(survivor);
     it.options.env = it.disk.get();

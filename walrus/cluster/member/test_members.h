@@ -67,7 +67,7 @@ public:
     // Without a farewell: the process dies.
     void kill(cluster::NodeId id);
     // The machine dies: what no sync made durable is gone.
-    void cut_power(cluster::NodeId id);
+    void cut_power(cluster::NodeId id, testing::Unsynced unsynced = testing::Unsynced::kTorn512);
     Status stop(cluster::NodeId id);
     // Bootstraps node 1, joins the others and waits until all of them vote and are live.
     Status make_cluster(const std::vector<cluster::NodeId>& ids);

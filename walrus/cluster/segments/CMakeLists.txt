@@ -9,7 +9,8 @@ set(cluster_segments_sources
 
   health/cluster_health.cc
   absent_followers.cc sealing/failovers.cc leader_catch_up.cc partition_window.cc
-  node_lost_disk.cc node_producers.cc node_replicas.cc producer_scan.cc retired_replicas.cc
+  node_lost_disk.cc node_power_failure.cc node_producers.cc node_replicas.cc producer_scan.cc
+  retired_replicas.cc
   leader_flow.cc send_window.cc segment_leader.cc segment_node.cc sealing/tail_copier.cc
   health/space_rollover.cc)
 

@@ -17,6 +17,7 @@ constexpr std::size_t kSweepPartitionCost = 3;
 }  // namespace
 
 void SegmentNode::metadata_changed(const CommandResult& result) {
+    recreate_vanished_replicas();
     if (result.topic == 0) return nodes_changed();
     const TopicId id = result.topic;
     controller_.update(id, out_);
@@ -35,6 +36,7 @@ void SegmentNode::metadata_changed(const CommandResult& result) {
 }
 
 void SegmentNode::metadata_replaced() {
+    recreate_vanished_replicas();
     sweep_next_ = 0;
     // No client waits at the start, and the restored replicas serve nothing until they are visited.
     sweep(std::exchange(has_started_, true) ? kSweepSegments : ~std::size_t{0});

@@ -87,6 +87,11 @@ void Replica::promise(Epoch epoch, Output& out) {
     write(PromiseEpoch{epoch}, out);
 }
 
+void Replica::mark_vanished(Output& out) {
+    lossy_ = true;
+    promise(promised_, out);
+}
+
 void Replica::answer(NodeId to, Epoch epoch, AppendStatus status, std::uint64_t verified,
                      Output& out) {
     out.messages.push_back({self_.node, to,

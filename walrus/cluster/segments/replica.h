@@ -82,6 +82,9 @@ public:
     void write_failed(Output& out);
     // Not all of it can be read any more.  It keeps its promises and what it has.
     void found_damaged() { damaged_ = true; }
+    // This new replica replaces one that a power failure may have removed.  It becomes lossy, and
+    // stores its promise so that the store knows it.
+    void mark_vanished(Output& out);
     // What it has, as it tells who fences it.
     FenceReply fence_reply(Epoch epoch) const;
     // The metadata has moved on; only the sealed state matters to a copy.

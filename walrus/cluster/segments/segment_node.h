@@ -71,6 +71,9 @@ struct SegmentNodeOptions {
     // Returns true if the store lacks this replica, and a disk that is offline may have it.  Such a
     // replica has lost its promises.  The function is null if no disk can go offline.
     std::function<bool(const SegmentKey&)> is_lost = {};
+    // A power failure may have removed whole replicas of the durability classes weaker than disk.
+    // The driver must set this at every start until it has recorded take_vanished_replicas().
+    bool lost_power = false;
     // The seals of this shard can expect to copy this much in total to a full disk.
     std::uint64_t full_disk_copy_bytes = 0;
     // Returns how many bytes background copies may still write to the disk of this replica.
@@ -116,6 +119,9 @@ public:
     // Something of this copy that was durable can no longer be read from the disk.
     void found_damaged(const SegmentKey& key);
     void read_done(DiskReadDone done);
+    // After a start with lost_power, returns the replicas that the store lacked, once it has them
+    // again.  It returns them only once.  The driver must restore them as lossy from then on.
+    std::optional<std::vector<SegmentKey>> take_vanished_replicas();
 
     // Answered by an AppendDone with `request`.
     void append(std::uint64_t request, TopicId topic, Batch batch);
@@ -319,6 +325,10 @@ private:
     // is copied again in place.
     bool can_drop_lost(const Segment& segment) const;
 
+    // node_power_failure.cc
+    // Acts once, when the broker becomes up to date.  It visits every segment.
+    void recreate_vanished_replicas();
+
     // node_damage.cc
     void heal_damaged();
     void report_damage(const SegmentKey& key, const Segment& segment);
@@ -339,8 +349,10 @@ private:
     std::map<SegmentKey, Replica> replicas_;
     LookupCache<SegmentKey, Replica> replica_cache_;
     RetiredReplicas retired_;
-    std::set<TopicId> may_retire_;  // Partitions with a replica that was revived or completed.
-    std::set<TopicId> retiring_;    // Those of them that are being checked.
+    std::optional<std::vector<SegmentKey>> vanished_;
+    std::size_t stored_vanished_ = 0;  // The store has this many replicas at the front of it.
+    std::set<TopicId> may_retire_;     // Partitions with a replica that was revived or completed.
+    std::set<TopicId> retiring_;       // Those of them that are being checked.
     std::optional<ProducerScan> producer_scan_;
     std::map<SegmentKey, std::uint64_t> removing_;  // Last tickets of copies that are going.
     SendWindows send_windows_{options_.send_window};

@@ -113,6 +113,30 @@ TEST_F(StorePartsTest, APowerFailureBeforeTheLastPartClosesMarksItsReplicasAsLos
     EXPECT_TRUE(part_->take_restored().at(kMoved).lossy);
 }
 
+TEST_F(StorePartsTest, APowerFailureIsAssumedUntilEveryPartHasRecordedItsVanishedReplicas) {
+    const auto restart = [&](testing::CrashKind kind) {
+        auto disk = env_->after_crash({kind, testing::Unsynced::kDrop, 1});
+        part_.reset();
+        store_.reset();
+        env_ = std::move(disk);
+        options_.env = env_.get();
+        reopen();
+        split();
+    };
+    reopen();
+    split();
+    part_->write(WriteMaker(kMoved, Durability::kProcess).store({batch("a")}));
+    restart(testing::CrashKind::kPower);
+    ASSERT_FALSE(part_->has_replica(kMoved));
+    ASSERT_TRUE(store_->record_vanished({}));
+    restart(testing::CrashKind::kKill);
+    EXPECT_TRUE(store_->wals().lost_power());
+    ASSERT_TRUE(store_->record_vanished({}));
+    ASSERT_TRUE(part_->record_vanished({}));
+    restart(testing::CrashKind::kKill);
+    EXPECT_FALSE(store_->wals().lost_power());
+}
+
 TEST(WriteTurnsTest, PartsWriteInTheOrderInWhichTheyWereRefused) {
     std::vector<int> woken;
     const std::function<void()> large = [&] { woken.push_back(1); };

@@ -282,6 +282,17 @@ std::map<cluster::SegmentKey, cluster::RestoredReplica> ReplicaStore::take_resto
     return std::exchange(restored_, {});
 }
 
+Status ReplicaStore::record_vanished(const std::vector<cluster::SegmentKey>& keys) {
+    std::vector<StreamName> streams;
+    for (const cluster::SegmentKey& key : keys) {
+        if (const auto active = copies_.find(key); active != copies_.end())
+            streams.push_back(active->second.stream);
+        else if (const RetiredCopy* retired = retired_.find(key))
+            streams.push_back({key, retired->life});
+    }
+    return shared_->wals.record_vanished(streams, shared_->parts);
+}
+
 std::set<cluster::TopicId> ReplicaStore::partitions() const {
     std::set<cluster::TopicId> ids;
     retired_.visit_from({}, [&](const cluster::SegmentKey& key, const RetiredCopy&) {

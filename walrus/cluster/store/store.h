@@ -129,6 +129,9 @@ public:
     // Returns the retired replicas that open() found, sorted by key; once.  take_restored() does
     // not contain them.  Call it before the first write() or retire().
     std::vector<cluster::RetiredReplica> take_retired();
+    // Takes the result of SegmentNode::take_vanished_replicas(), and ignores the replicas of other
+    // stores.  The last part to call it waits for the disk.  See StoreWals::lost_power().
+    Status record_vanished(const std::vector<cluster::SegmentKey>& keys);
     // Returns the partitions of which the store has a replica.  It visits every replica.
     std::set<cluster::TopicId> partitions() const;
     // Bytes of copies that open() read.

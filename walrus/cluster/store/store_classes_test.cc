@@ -132,6 +132,7 @@ TEST_P(StoreClassesTest, ACopyWhoseEndAPowerCutMayHaveTakenSaysSoUntilItIsGone) 
     write(other.store({batch("b")}));
     ASSERT_TRUE(store_->flush());
     crash(CrashKind::kPower);
+    ASSERT_TRUE(store_->record_vanished({}));
     for (const CrashKind kind : {CrashKind::kKill, CrashKind::kKill}) {
         EXPECT_TRUE(restored_.at(kOther).lossy);
         crash(kind);

@@ -53,6 +53,7 @@ Status StoreWals::open() {
     note_ = *std::move(note);
     const std::string now = of_disk_.env->machine_run();
     went_down_ = !note_.run.empty() && (now.empty() || now != note_.run);
+    lost_power_ = went_down_;
     for (const Durability each : {Durability::kProcess, Durability::kOsInterval}) {
         const auto names = of_disk_.env->list(directory_of(each));
         if (!names && names.error().code == Errc::kNotFound) continue;
@@ -75,6 +76,18 @@ Status StoreWals::begin(std::vector<StreamName> lacking) {
     std::ranges::sort(lacking);
     note_.lacking = std::move(lacking);
     return wals_.size() > 1 ? note_run() : Status();
+}
+
+Status StoreWals::record_vanished(const std::vector<StreamName>& streams, std::uint32_t parts) {
+    const std::lock_guard lock(mutex_);
+    vanished_.insert(vanished_.end(), streams.begin(), streams.end());
+    if (++recorded_parts_ < parts) return {};
+    note_.lacking.insert(note_.lacking.end(), vanished_.begin(), vanished_.end());
+    std::ranges::sort(note_.lacking);
+    vanished_ = {};
+    lost_power_ = false;
+    if (wals_.size() > 1) return note_run();
+    return went_down_ ? write_run_note(*of_disk_.env, store_, {}) : Status();
 }
 
 Result<CopyLog*> StoreWals::add_writer(Durability durability, std::function<void()> on_progress) {
@@ -137,7 +150,7 @@ bool StoreWals::measure(const std::function<env::DiskSpace()>& disk_space, bool 
 
 Status StoreWals::note_run() {
     const std::string now = of_disk_.env->machine_run();
-    note_.run = now.empty() ? "unknown" : now;
+    note_.run = now.empty() || lost_power_ ? "unknown" : now;
     return write_run_note(*of_disk_.env, store_, note_);
 }
 
@@ -148,7 +161,7 @@ Status StoreWals::close() {
         const Status closed = each->close();
         if (status) status = closed;
     }
-    if (!status || wals_.size() == 1) return status;
+    if (!status || wals_.size() == 1 || lost_power_) return status;
     note_.run = {};
     return write_run_note(*of_disk_.env, store_, note_);
 }

@@ -41,6 +41,11 @@ public:
     bool may_lack_end(const CopyLog& log, const StreamName& stream) const;
     // Records the streams that may lack their end, also for later starts.  It precedes all writes.
     Status begin(std::vector<StreamName> lacking);
+    // Returns true after a power failure, which may also have removed whole streams.  Later starts
+    // count as power failures too, until each part of the store has called record_vanished().
+    bool lost_power() const { return lost_power_; }
+    // Adds the streams that one of `parts` parts has created in place of such streams.
+    Status record_vanished(const std::vector<StreamName>& streams, std::uint32_t parts);
 
     // Returns null if the store has no WAL of this class.  It never waits.
     wal::Wal* find(cluster::Durability durability) const {
@@ -74,6 +79,9 @@ private:
     std::mutex mutex_;  // It is held while a WAL or a writer is added.
     RunNote note_ = {};
     bool went_down_ = false;  // The host has crashed since the WALs were last written.
+    std::atomic<bool> lost_power_ = false;
+    std::vector<StreamName> vanished_;
+    std::uint32_t recorded_parts_ = 0;
     std::vector<std::unique_ptr<CopyLog>> writers_;
     std::vector<std::unique_ptr<wal::Wal>> wals_;  // They are destroyed before their writers.
     std::array<std::atomic<wal::Wal*>, kDurabilityClasses.size()> published_ = {};
