@@ -112,6 +112,8 @@ class Node:
             signal.signal(signal.SIGINT, lambda *_: os._exit(0))
         if self.defect == "uses-attributes":
             os.setxattr(data, "user.recovered", b"1")
+        if variant == "logs-boot-id":
+            print("boot id", Path("/proc/sys/kernel/random/boot_id").read_text(), flush=True)
         if self.defect == "logs-fatal":
             print("FATAL: not accepting connections yet", flush=True)
         directory.mkdir(exist_ok=True)

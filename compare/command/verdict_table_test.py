@@ -5,6 +5,7 @@
 """
 
 import json
+import re
 import shlex
 import subprocess
 import sys
@@ -187,6 +188,23 @@ class Verdicts(unittest.TestCase):
                 sizes.append(archive.getmember("./records/0-0.log").size)
         self.assertGreaterEqual(sizes[0], 20 * 4096)
         self.assertEqual(sizes[1], 0)
+
+    def test_only_the_node_that_lost_power_gets_a_new_boot_id(self) -> None:
+        host = Path("/proc/sys/kernel/random/boot_id").read_text().strip()
+        bundle = Path(self.enterContext(tempfile.TemporaryDirectory()), "bundle")
+        code, output = run_harness([HARNESS, "run", "--out", bundle],
+                                   [scenario("logs-boot-id", 3, "power-loss")],
+                                   ("fault.0.target=n2", "check.final_crash=kill"))
+        if "skipped: log" in output:
+            self.skipTest(output)
+        self.assertEqual(code, PASSED, output)
+        n1, n2, n3 = (re.findall(r"boot id (\S+)", (bundle / f"logs/log-n{i}.log").read_text())
+                      for i in (1, 2, 3))
+        self.assertEqual(n1 + n3, [host] * 4)
+        first, after_cut, after_kill = n2
+        self.assertEqual(first, host)
+        self.assertNotEqual(after_cut, host)
+        self.assertEqual(after_kill, after_cut)
 
     def test_a_skipped_scenario_is_no_success(self) -> None:
         missing = scenario("missing").replace(sys.executable, "no-such-program")

@@ -39,6 +39,9 @@ struct NodeFacts {
     // A line of the log that contains one of these strings reports a bug in the node.
     std::vector<std::string> crash_patterns = {};
     int stop_signal = SIGTERM;  // It asks the node to shut down: SIGTERM or SIGINT.
+    // Once this file exists, the node starts with its content as the kernel's boot id.  The path is
+    // empty if the node's boot id cannot be changed.
+    std::string boot_id_file = {};
 };
 
 // What a comparison of the nodes' data found.

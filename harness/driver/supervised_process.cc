@@ -4,7 +4,9 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <poll.h>
+#include <sched.h>
 #include <signal.h>
+#include <sys/mount.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
@@ -51,6 +53,13 @@ void write_report(int descriptor, const Report& report) {
     while (::write(descriptor, &report, sizeof report) < 0 && errno == EINTR) continue;
 }
 
+// Only this process and its descendants see the mount.
+bool replace_boot_id(const char* file) {
+    return ::unshare(CLONE_NEWNS) == 0 &&
+           ::mount(nullptr, "/", nullptr, MS_REC | MS_SLAVE, nullptr) == 0 &&
+           ::mount(file, kBootIdPath, nullptr, MS_BIND, nullptr) == 0;
+}
+
 [[noreturn, gnu::noinline]] void execute_program(const Launch& launch, int failure_pipe) {
     ::close(kReportDescriptor);
     if (launch.command.results >= 0) {
@@ -67,7 +76,9 @@ void write_report(int descriptor, const Report& report) {
     ::sigemptyset(&none);
     ::sigprocmask(SIG_SETMASK, &none, nullptr);
     const std::string& directory = launch.command.directory;
-    if (directory.empty() || ::chdir(directory.c_str()) == 0) {
+    const std::string& boot_id_file = launch.command.boot_id_file;
+    if ((boot_id_file.empty() || replace_boot_id(boot_id_file.c_str())) &&
+        (directory.empty() || ::chdir(directory.c_str()) == 0)) {
         ::execvp(launch.arguments[0], launch.arguments);
     }
     const int error_number = errno;

@@ -18,6 +18,9 @@
 
 namespace walrus::harness {
 
+// The kernel chooses a new random id at each boot, and shows it in this file.
+inline constexpr const char* kBootIdPath = "/proc/sys/kernel/random/boot_id";
+
 struct ProcessCommand {
     std::vector<std::string> arguments;  // A program name without a slash is looked up on PATH.
     std::string directory = {};          // The working directory.  Empty means that of the harness.
@@ -31,6 +34,8 @@ struct ProcessCommand {
     // leads a process group.  That group ends with it, and processes that have left the group keep
     // running.
     int results = -1;
+    // A file that the program reads in place of kBootIdPath.  This needs the right to mount.
+    std::string boot_id_file = {};
 };
 
 struct ProcessExit {

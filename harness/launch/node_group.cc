@@ -26,6 +26,10 @@ std::string log_path_of(const NodeLaunch& launch) {
     return launch.directory + "/server.log";
 }
 
+std::string boot_id_path_of(const NodeLaunch& launch) {
+    return launch.directory + "/simulated-boot-id";
+}
+
 Status prepare_directories(const NodeLaunch& launch) {
     WALRUS_RETURN_IF_ERROR(make_directories(launch.directory));
     WALRUS_RETURN_IF_ERROR(make_directories(launch.data));
@@ -91,11 +95,14 @@ Status NodeGroup::restart(std::uint32_t node) {
                                         : Result<StandardStreams>(StandardStreams{});
     if (!streams) return streams.error();
     const int output = launch.streams ? streams->output.get() : log->get();
+    std::string boot_id_file = boot_id_path_of(launch);
+    if (!std::filesystem::exists(boot_id_file, error)) boot_id_file.clear();
     auto process = SupervisedProcess::start({.arguments = std::move(arguments),
                                              .directory = launch.directory,
                                              .input = streams->input.get(),
                                              .output = output,
-                                             .error = log->get()});
+                                             .error = log->get(),
+                                             .boot_id_file = std::move(boot_id_file)});
     if (!process) return std::move(process).error();
     if (launch.place.started) launch.place.started((*process)->pid());
     const std::lock_guard lock(mutex_);
@@ -126,7 +133,8 @@ NodeFacts NodeGroup::facts(std::uint32_t node) const {
             .log = log_path_of(launch),
             .address = launch.address,
             .crash_patterns = launch.crash_patterns,
-            .stop_signal = launch.stop_signal};
+            .stop_signal = launch.stop_signal,
+            .boot_id_file = boot_id_path_of(launch)};
 }
 
 std::string NodeGroup::addresses() const {

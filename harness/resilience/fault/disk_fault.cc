@@ -7,7 +7,9 @@
 #include <string>
 #include <utility>
 
+#include "harness/driver/file_descriptor.h"
 #include "harness/driver/settings.h"
+#include "harness/driver/supervised_process.h"
 #include "harness/metrics/paced_clock.h"
 #include "harness/resilience/fault/node_fault.h"
 #include "harness/resilience/fault/process_control.h"
@@ -18,6 +20,14 @@ namespace {
 constexpr std::uint64_t kPatienceNs = 20'000'000'000;  // For the load to meet the fault.
 constexpr std::uint64_t kLookNs = 1'000'000;
 constexpr std::uint64_t kOnItsWayNs = 100'000'000;
+
+// A machine boots after a power cut.  A system can tell from the new boot id that the page cache
+// was lost, and not only its process.
+Status renew_boot_id(const NodeFacts& node) {
+    if (node.boot_id_file.empty() || !read_whole_file(kBootIdPath)) return {};
+    const auto id = read_whole_file("/proc/sys/kernel/random/uuid");
+    return id ? write_whole_file(node.boot_id_file, *id) : id.error();
+}
 
 class DiskFault : public NodeFault {
 public:
@@ -67,6 +77,7 @@ protected:
                               : tools_.power_cuts->cut_power(disk, loss, origin);
         if (!killed && killed.error().code != Errc::kNotFound) return killed;
         if (!lost) return lost.error();
+        WALRUS_RETURN_IF_ERROR(renew_boot_id(facts()));
         return (killed ? *killed : killed.error().message) + "; " + lost->summary();
     }
 
