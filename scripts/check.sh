@@ -31,7 +31,7 @@
 #     dev-scripts   the other tests with ASan and UBSan, as far as sanitized leaves them out
 #     tsan          the unit and stress tests with TSan
 #     fuzz          every fuzzer, for 15 s each
-#     headers       each public header compiles alone
+#     headers       each public header and each source of a library compiles alone
 #     spec-full     all models and known bugs of the specification
 #     differential  the same random requests to Kafka and to Walrus, on one broker and on three
 #     kafka-suite   Kafka's own integration tests on Walrus (needs Maven Central and namespaces)
@@ -302,10 +302,9 @@ prepare() {
         sanitized) build dev walrus_e2e_programs ;;
         threads) build tsan walrusd ;;
         clang-tidy) configure editor && scripts/clang_tidy.py build/editor ;;
-        headers) configure editor && cmake --build --preset headers ;;
         dev-programs | dev-scripts) build_part "$1" dev ;;
         tsan) build_part "$1" tsan ;;
-        dev | fuzz) build "$1" ;;
+        dev | fuzz | headers) build "$1" ;;
         sim) build gate && run_tests sim gate -j "$(nproc)" -L '^sim$' -E "$searches" ;;
         long-sim) long_sim ;;
         spec) check_specification ;;
