@@ -96,6 +96,57 @@ TEST_F(PowerFailureTest, ASealedSegmentThatVanishedEverywhereIsGivenUp) {
     EXPECT_EQ(partition(1).first().lost_records, 2U);
 }
 
+TEST_F(PowerFailureTest, ASealedSegmentWaitsForTheOnlyReplicaThatStillHasIt) {
+    ASSERT_TRUE(members_.make_cluster({1, 2, 3}));
+    create_topic(2, 2);
+    const cluster::Segment segment = partition(1).first();
+    ASSERT_EQ(segment.length, 2U);
+    const cluster::NodeId kept = segment.replicas[0].node;
+    const cluster::NodeId emptied = segment.replicas[1].node;
+    cut_power(emptied);
+    members_.kill(kept);
+    ASSERT_TRUE(members_.start(emptied));
+    members_.run_for(180'000);
+    EXPECT_EQ(partition(emptied).first().length, 2U);
+    ASSERT_TRUE(members_.start(kept));
+    members_.run_for(15'000);
+    EXPECT_TRUE(members_.read(emptied, topic_, Offset{0}));
+}
+
+TEST_F(PowerFailureTest, ABrokerThatHasReturnedCountsInTheNextFailover) {
+    ASSERT_TRUE(members_.make_cluster({1, 2, 3}));
+    cluster::TopicConfig config = triple_config();
+    config.durability = cluster::Durability::kProcess;
+    topic_ = members_.create_topic(1, "t", config);
+    ASSERT_EQ(members_.append(topic_, "a"), Offset{0});
+    const cluster::NodeId returning = partition(1).last().leader.node;
+    cut_power(returning);
+    ASSERT_EQ(members_.append(topic_, "b"), Offset{1});
+    ASSERT_TRUE(partition(returning % 3 + 1).last().has_replica(returning));
+    ASSERT_TRUE(members_.start(returning));
+    members_.run_for(15'000);
+    members_.kill(partition(returning).last().leader.node);
+    EXPECT_EQ(members_.append(topic_, "c", 10'000), Offset{2});
+}
+
+TEST_F(PowerFailureTest, ACopyOfASealedSegmentIsSyncedBeforeItCounts) {
+    ASSERT_TRUE(members_.make_cluster({1, 2}));
+    // The copy takes many messages, so the sync of its promise covers only the first ones.
+    records_.assign(100, std::string(32 << 10, 'x'));
+    create_topic(1, 100);
+    ASSERT_TRUE(members_.run_until([&] { return partition(1).first().length == 100; }));
+    const cluster::NodeId source = partition(1).first().replicas[0].node;
+    const cluster::NodeId target = 3 - source;
+    members_[target].operate({.kind = OperationKind::kRemove, .node = source}, 20'000,
+                             [](const Result<std::string>&) {});
+    ASSERT_TRUE(members_.run_until([&] { return !partition(target).first().has_replica(source); }));
+    cut_power(target);
+    ASSERT_TRUE(members_.start(target));
+    members_.run_for(15'000);
+    EXPECT_EQ(partition(target).first().length, 100U);
+    EXPECT_TRUE(members_.read(target, topic_, Offset{99}));
+}
+
 TEST_F(PowerFailureTest, ALaterKillIsNotTakenForAPowerFailure) {
     ASSERT_TRUE(members_.make_cluster({1}));
     create_topic(1);

@@ -104,6 +104,11 @@ void SegmentNode::find_incomplete_copies() {
     for (std::size_t i = 0; i < kReplicasPerTick && at != replicas_.end(); ++i, ++at) {
         auto& [key, replica] = *at;
         if (is_incomplete(key, replica)) incomplete_.insert(key);
+        // A lossy replica counts for no fence, so the next failover would lack its quorum.
+        const Segment* const weak = replica.lossy() ? state_.segment(key) : nullptr;
+        if (weak != nullptr && weak->state == SegmentState::kOpen &&
+            weak->durability != Durability::kDisk && state_.cluster_version() >= kClusterVersion4)
+            send(weak->leader.node, MoveFollower{.key = key});
         // The first report to the leader may have been lost.
         const Segment* const segment = replica.failed() ? state_.segment(key) : nullptr;
         if (segment != nullptr && is_lost(key)) fail_lost_copy(replica, *segment);

@@ -72,7 +72,9 @@ Mark Replica::durable_mark() const {
 }
 
 void Replica::write(decltype(DiskWrite::operation) operation, Output& out) {
-    const bool is_data = std::holds_alternative<StoreBatches>(operation);
+    // A copy of a sealed segment may replace one that is on the disk, so its end is always synced.
+    const bool completes_copy = sealed_ && end_.length == sealed_->length;
+    const bool is_data = std::holds_alternative<StoreBatches>(operation) && !completes_copy;
     out.writes.push_back({.key = key_,
                           .ticket = ++ticket_,
                           .durability = is_data ? durability_ : Durability::kDisk,

@@ -62,12 +62,13 @@ std::optional<UncleanSeal> LostEnds::settle(const ClusterData& data, const Segme
     if (may_be_whole) return {};
     const std::size_t copies = segment.replicas.size();
     const std::size_t quorum = copies < segment.ack_quorum ? 1 : segment.fence_quorum();
-    const bool is_time = known.copies.size() == copies ||
-                         (known.copies.size() >= quorum && tick - known.since >= patience_ticks_);
-    if (!is_time) return {};
     const auto longest = std::ranges::max_element(
         known.copies, {}, [](const auto& entry) { return entry.second.end.length; });
     const Mark& end = longest->second.end;
+    // A whole segment is not given up while a replica that is down may have it.
+    const bool has_waited =
+        end.length > 0 && known.copies.size() >= quorum && tick - known.since >= patience_ticks_;
+    if (known.copies.size() != copies && !has_waited) return {};
     return UncleanSeal{.key = reply.key,
                        .expect_epoch = segment.epoch,
                        .content = {end.length, end.bytes, end.chain},
