@@ -231,8 +231,15 @@ TEST(KafkaOptions, TheClassOfATopicIsItsConfiguration) {
               (Settings{{"walrus.durability", "process"}}));
     for (const Brand brand : {Brand::kKafka, Brand::kWalrusd}) {
         EXPECT_EQ(config(brand, Durability::kDisk), (Settings{{"flush.messages", "1"}}));
-        EXPECT_EQ(config(brand, Durability::kOsInterval), (Settings{{"flush.ms", "50"}}));
     }
+    EXPECT_EQ(config(Brand::kKafka, Durability::kOsInterval), (Settings{{"flush.ms", "50"}}));
+    EXPECT_EQ(config(Brand::kWalrusd, Durability::kOsInterval),
+              (Settings{{"flush.ms", "50"}, {"walrus.durability", "os-interval"}}));
+    EXPECT_FALSE(check_topic_config(Brand::kWalrusd, Durability::kOsInterval,
+                                    {{"flush.ms", "50"}, {"walrus.durability", "disk"}}));
+    EXPECT_EQ(
+        parse_kafka_options(Brand::kWalrusd, {}, {{"sync_interval_ms", "50"}})->broker_overrides,
+        (Settings{{"sync_interval_ms", "50"}}));
 }
 
 TEST(KafkaOptions, ATopicOfAnotherClassIsNotMeasured) {

@@ -209,6 +209,10 @@ Result<KafkaOptions> parse_kafka_options(Brand brand, const KafkaParts& parts,
     WALRUS_RETURN_IF_ERROR(pids);
     WALRUS_RETURN_IF_ERROR(size);
     WALRUS_RETURN_IF_ERROR(overrides);
+    if (brand == Brand::kWalrusd && options.address.empty() &&
+        settings.contains("sync_interval_ms"))
+        options.broker_overrides.try_emplace("sync_interval_ms",
+                                             std::to_string(options.sync_interval_ms));
     if (brand == Brand::kOther &&
         (options.tls || options.racks > 0 || !options.broker_overrides.empty())) {
         return Error{Errc::kInvalidArgument,
@@ -370,6 +374,8 @@ Settings topic_config(Brand brand, Durability durability, const KafkaOptions& op
             break;
         case Durability::kOsInterval:
             config["flush.ms"] = fmt::format("{}", options.sync_interval_ms);
+            // By itself, flush.ms would make Walrus sync before every acknowledgement.
+            if (brand == Brand::kWalrusd) config["walrus.durability"] = "os-interval";
             break;
         case Durability::kNone:
         case Durability::kProcess:
@@ -425,13 +431,13 @@ Status check_topic_config(Brand brand, Durability durability, const Settings& li
         if (messages != "1") return not_of_class(durability, "flush.messages", messages);
         return {};
     }
-    if (durability == Durability::kOsInterval) {
+    if (durability == Durability::kOsInterval && brand == Brand::kKafka) {
         if (ms.empty() || ms == kNever) return not_of_class(durability, "flush.ms", ms);
         return {};
     }
     if (brand == Brand::kWalrusd) {
         const std::string own = value_of(live, "walrus.durability");
-        if (own == "process") return {};
+        if (own == (durability == Durability::kOsInterval ? "os-interval" : "process")) return {};
         return not_of_class(durability, "walrus.durability", own);
     }
     if (messages != kNever) return not_of_class(durability, "flush.messages", messages);
