@@ -47,6 +47,18 @@ class DifferentialTest(unittest.TestCase):
         self.assertEqual(result.allowed, {"row": 1})
         self.assertEqual(set(result.unlisted), {"Fetch.A", "Fetch.AB", "Fetch.C"})
 
+    def test_an_old_generation_is_allowed_only_between_a_downgrade_and_the_rejoin(self):
+        def is_listed(*facts):
+            kafka, walrus = (
+                [step._replace(facts=frozenset(facts))
+                 for step in trace("Heartbeat", {"ErrorCode": error})]
+                for error in ("REBALANCE_IN_PROGRESS", "ILLEGAL_GENERATION"))
+            return not compare(kafka, walrus, ALLOWED).unlisted
+
+        self.assertTrue(is_listed("restarted while Reconciling", "no rejoin since the downgrade"))
+        self.assertFalse(is_listed("restarted while Reconciling", "downgraded"))
+        self.assertFalse(is_listed("restarted while Stable", "no rejoin since the downgrade"))
+
     def test_requests_are_not_counted_after_the_clusters_diverge(self):
         result = compare(trace("Produce", {"ErrorCode": "NONE"}, {}),
                          trace("Produce", {"ErrorCode": "INVALID_RECORD"}, {}), [])

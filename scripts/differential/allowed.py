@@ -175,6 +175,10 @@ ALLOWED = [
             lambda d: is_pair(d, "NONE", "REBALANCE_IN_PROGRESS")
             and after(d, "restarted while Reconciling")
             and after(d, "now: consumer group")),
+    Allowed("Generations and member epochs",
+            r"(Heartbeat|SyncGroup|(Txn)?OffsetCommit)\..*ErrorCode",
+            lambda d: d.walrus == "ILLEGAL_GENERATION" and after(d, "restarted while Reconciling")
+            and after(d, "no rejoin since the downgrade")),
     Allowed("Target assignment", r"(ConsumerGroupDescribe|ListGroups).*\.(GroupState|TargetAs.*)",
             lambda d: after(d, "restarted while Reconciling")
             and after(d, "no heartbeat since the restart")),

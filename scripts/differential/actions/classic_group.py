@@ -44,6 +44,8 @@ def adopt(c: Client, member: Member, response: Message) -> None:
         groups.adopt_epoch(member, response, response["GenerationId"])
         c.symbols.names.setdefault(member.id, f"member {member.label} of step {c.step}")
         c.group_leader = response["Leader"] or c.group_leader
+    if response["ErrorCode"] == "NONE":
+        c.facts.discard("no rejoin since the downgrade")
 
 
 def rebalance(c: Client, member: Member, session_ms: int = groups.LONG_SESSION_MS) -> None:

@@ -29,7 +29,7 @@ def send(c: Client, member: Member, fields: Message) -> None:
     else:
         response["IsConsumerGroup"] = groups.is_consumer_group(c)
         if not response["IsConsumerGroup"]:
-            c.facts.add("downgraded")
+            c.facts |= {"downgraded", "no rejoin since the downgrade"}
 
 
 def join_fields(c: Client, member: Member) -> Message:
