@@ -39,7 +39,9 @@ dependencies:
   - zlib
   - zstd
   # The harness.
-  - libfuse3
+  # conda-forge builds libfuse 3.18 without statx(), and it then never replies to such a request.  A
+  # program that asks the simulated disk for a file's creation time, as Java does, would hang.
+  - libfuse3<3.18
   - libhiredis
   - rocksdb
   - yaml-cpp

@@ -28,3 +28,22 @@ walrus-harness bench 127.0.0.1:29011 --rate 1000 --duration 5s
 # A chroot has no user namespaces, so the faulty disk needs root.
 sudo walrus/bin/walrus-harness run --set check.patience=4 \
     scenarios/recovery/cluster-power-loss-all.toml
+
+# Java asks for the creation time of its files, and the archive's libfuse must reply to that.
+cat >broker.toml <<END
+kind = "driver"
+native_client = "kafka"
+start = """sh -c 'touch {data}/file && stat --format=%w {data}/file &&
+    exec $PWD/walrus/bin/walrusd --data-dir {data}/broker --kafka-port {port.client}
+    --text-port off --admin-port off --raft-port {port.raft}'"""
+ready.log = "walrusd ready"
+durability.disk = "disk"
+END
+cat >creation-time.toml <<'END'
+name = "creation-time"
+system = [{ name = "broker", driver = "command", settings = { file = "broker.toml" } }]
+load = { durability = "disk", rate_per_s = 100, settle = "5s" }
+fault = [{ kind = "power-loss", target = "all", after_acks = 50 }]
+check = { timeout_multiplier = 4 }
+END
+sudo timeout --kill-after=10 300 walrus/bin/walrus-harness run creation-time.toml

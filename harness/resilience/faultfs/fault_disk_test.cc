@@ -73,6 +73,14 @@ protected:
     std::unique_ptr<FaultDisk> disk_;
 };
 
+// Only this mask makes the kernel send FUSE_STATX.  The build of libfuse decides who replies.
+TEST_F(FaultDiskTest, ARequestForTheCreationTimeGetsAReply) {
+    make_durable("log", "abc");
+    struct statx attributes {};
+    ASSERT_EQ(::statx(AT_FDCWD, path("log").c_str(), 0, STATX_SIZE | STATX_BTIME, &attributes), 0);
+    EXPECT_EQ(attributes.stx_size, 3U);
+}
+
 TEST_F(FaultDiskTest, ACutReportsEachChangeUnderItsPresentName) {
     ASSERT_TRUE(fs::create_directory(path("old")));
     make_durable("old/log", std::string(8192, 'a'));
