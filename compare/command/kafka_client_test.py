@@ -75,7 +75,9 @@ class KafkaClient(unittest.TestCase):
         return json.loads((self.work / "out/result.json").read_text())
 
     def test_the_driver_passes_the_check(self):
-        self.assertIn("The driver works", self.harness("check-driver", "mine.toml"))
+        output = self.harness("check-driver", "mine.toml")
+        self.assertIn("The driver works", output)
+        self.assertNotIn("[thrd:", output, "the kill of the node is no error")
 
     def test_a_cluster_gets_groups_transactions_and_faults_by_role(self):
         run = self.run_scenario(FAULTS)["runs"][0]

@@ -83,7 +83,11 @@ ExitCode CheckDriverCommand::run(const Registry& registry, Output output) const 
     Status outcome;
     for (std::size_t i = 0; i < systems->size() && outcome; ++i) {
         SystemSpec system = (*systems)[i];
-        if (has_kafka_client(system)) system.settings["warm_up"] = "0s";
+        if (has_kafka_client(system)) {
+            system.settings["warm_up"] = "0s";
+            // The check kills a node, and librdkafka would log every failed connection as an error.
+            system.settings.try_emplace("client.log_level", "2");
+        }
         if (output == Output::kText) fmt::print("{}\n", system.name);
         const auto on_step = [&](const std::string& step, const Result<std::string>& seen) {
             const std::string& detail = seen ? *seen : seen.error().message;
