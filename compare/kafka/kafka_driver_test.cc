@@ -159,6 +159,25 @@ TEST_F(MockClusterTest, ARecordThatWasNotStoredInTimeHasAnUnknownOutcome) {
     EXPECT_EQ(status.error().code, Errc::kTimeout) << status.error().message;
 }
 
+TEST_F(MockClusterTest, AnIdempotentProducerIsReadyOnlyWhenItHasItsProducerId) {
+    constexpr std::int16_t kInitProducerId = 22;
+    // The broker closes the first connection, so the id arrives only after the client's backoff.
+    rd_kafka_mock_push_request_errors(cluster_.get(), kInitProducerId, 1,
+                                      RD_KAFKA_RESP_ERR__TRANSPORT);
+    const auto writer = producer({{"enable.idempotence", "true"}, {"log_level", "0"}});
+    ASSERT_TRUE(writer->wait_until_ready());
+    // A producer that still needs an id now fails for good.
+    const std::vector errors(2, RD_KAFKA_RESP_ERR_CLUSTER_AUTHORIZATION_FAILED);
+    rd_kafka_mock_push_request_errors_array(cluster_.get(), kInitProducerId, errors.size(),
+                                            errors.data());
+    const Status appended = writer->append(0, bytes_of({"first"}));
+    EXPECT_TRUE(appended) << appended.error().message;
+}
+
+TEST_F(MockClusterTest, AProducerWithoutIdempotenceWaitsForNoProducerId) {
+    EXPECT_TRUE(producer({{"enable.idempotence", "false"}})->wait_until_ready());
+}
+
 TEST_F(MockClusterTest, AProducerWithAFatalErrorDoesNotWaitForItsOtherRequests) {
     constexpr std::int16_t kProduce = 0;
     const auto writer = producer({{"enable.idempotence", "true"}, {"log_level", "0"}});

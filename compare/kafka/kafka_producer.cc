@@ -5,8 +5,10 @@
 #include <tuple>
 #include <utility>
 
+#include "compare/kafka/properties/tls_settings.h"
 #include "compare/kafka/rdkafka_handle.h"
 #include "compare/kafka/streams/topic_handles.h"
+#include "compare/kafka/wait_until.h"
 
 namespace walrus::compare {
 namespace {
@@ -18,6 +20,9 @@ constexpr int kFailedDrainMs = 100;
 constexpr int kAbandonMs = 1'000;
 constexpr int kTransactionMs = 20'000;
 constexpr int kMetadataMs = 60'000;
+constexpr std::uint64_t kProducerIdTimeoutNs = 60'000'000'000;
+constexpr std::int16_t kInitProducerIdKey = 22;
+constexpr const char* kInterceptorName = "walrus-harness";
 // Below queue.buffering.max.messages (kafka_options.cc).
 constexpr std::size_t kMostQueued = 1'900'000;
 
@@ -74,8 +79,12 @@ public:
 
     Status open(const harness::Settings& properties, const harness::TopicSet& topics,
                 std::optional<harness::TopicRange> awaited) {
-        auto handle =
-            make_rd_handle(RD_KAFKA_PRODUCER, properties, &KafkaProducer::on_delivery, this);
+        client::RdConf conf(rd_kafka_conf_new());
+        rd_kafka_conf_set_dr_msg_cb(conf.get(), &KafkaProducer::on_delivery);
+        rd_kafka_conf_set_opaque(conf.get(), this);
+        rd_kafka_conf_interceptor_add_on_new(conf.get(), kInterceptorName, &KafkaProducer::on_new,
+                                             this);
+        auto handle = new_kafka_client(RD_KAFKA_PRODUCER, std::move(conf), properties);
         if (!handle) return std::move(handle).error();
         handle_ = std::move(*handle);
         topics_.emplace(*handle_, topics, awaited.value_or(topics.all()));
@@ -88,6 +97,19 @@ public:
         if (!is_transactional_) return {};
         return status_of(rd_kafka_init_transactions(handle_.get(), transaction_ms_),
                          "initialise transactions");
+    }
+
+    // An idempotent producer sends nothing until it has a producer id.  If librdkafka has no
+    // connection when it first wants one, it asks half a second later, which is longer than a short
+    // warm-up.  That is the usual case in versions that close their bootstrap connection.
+    Status wait_until_ready() override {
+        constexpr const char* kIdempotence = "enable.idempotence";
+        if (live_properties(*handle_, {{kIdempotence, ""}})[kIdempotence] != "true") return {};
+        if (wait_until(kProducerIdTimeoutNs, [this] { return has_id_response_.load(); })) return {};
+        return Error{Errc::kTimeout,
+                     "no broker responded to InitProducerId within a minute; if the brokers do not "
+                     "support idempotent producers, set the client property "
+                     "enable.idempotence=false"};
     }
 
     Status begin_transaction() override {
@@ -263,6 +285,22 @@ private:
         }
     }
 
+    static rd_kafka_resp_err_t on_new(rd_kafka_t* handle, const rd_kafka_conf_t*, void* opaque,
+                                      char*, std::size_t) {
+        return rd_kafka_interceptor_add_on_response_received(handle, kInterceptorName,
+                                                             &KafkaProducer::on_response, opaque);
+    }
+
+    // librdkafka does not tell whether a producer has its id, but it reports each response.
+    static rd_kafka_resp_err_t on_response(rd_kafka_t*, int, const char*, std::int32_t,
+                                           std::int16_t api_key, std::int16_t, std::int32_t,
+                                           std::size_t, std::int64_t, rd_kafka_resp_err_t error,
+                                           void* opaque) {
+        if (api_key == kInitProducerIdKey && error == RD_KAFKA_RESP_ERR_NO_ERROR)
+            static_cast<KafkaProducer*>(opaque)->has_id_response_ = true;
+        return RD_KAFKA_RESP_ERR_NO_ERROR;
+    }
+
     static void on_delivery(rd_kafka_t*, const rd_kafka_message_t* message, void* opaque) {
         Append& append = *static_cast<Append*>(message->_private);
         auto& self = *static_cast<KafkaProducer*>(opaque);
@@ -278,7 +316,8 @@ private:
         self.take_away(append, 1);
     }
 
-    const std::uint32_t partitions_;  // Per topic.
+    const std::uint32_t partitions_;            // Per topic.
+    std::atomic<bool> has_id_response_{false};  // The threads of `handle_` write it until they end.
     RdHandle handle_;
     std::optional<TopicHandles> topics_;
     int transaction_ms_ = kTransactionMs;

@@ -18,12 +18,8 @@ Status delivery_status(const rd_kafka_message_t& message) {
     return error;
 }
 
-Result<RdHandle> make_rd_handle(rd_kafka_type_t type, const harness::Settings& properties,
-                                DeliveryCallback on_delivery, void* opaque) {
-    client::RdConf conf(rd_kafka_conf_new());
-    if (on_delivery != nullptr) rd_kafka_conf_set_dr_msg_cb(conf.get(), on_delivery);
-    rd_kafka_conf_set_opaque(conf.get(), opaque);
-    return new_kafka_client(type, std::move(conf), properties);
+Result<RdHandle> make_rd_handle(rd_kafka_type_t type, const harness::Settings& properties) {
+    return new_kafka_client(type, client::RdConf(rd_kafka_conf_new()), properties);
 }
 
 rd_kafka_resp_err_t request_metadata(rd_kafka_t& client, bool all_topics, int timeout_ms) {

@@ -12,12 +12,8 @@ using client::rd_error, client::RdHandle, client::RdQueue, client::RdTopic;
 // (kTimeout).
 Status delivery_status(const rd_kafka_message_t& message);
 
-// Called for each delivery report, on the thread that polls.
-using DeliveryCallback = void (*)(rd_kafka_t*, const rd_kafka_message_t*, void* opaque);
-
 // kInvalidArgument: librdkafka refuses a property.
-Result<RdHandle> make_rd_handle(rd_kafka_type_t type, const harness::Settings& properties,
-                                DeliveryCallback on_delivery = nullptr, void* opaque = nullptr);
+Result<RdHandle> make_rd_handle(rd_kafka_type_t type, const harness::Settings& properties);
 
 // Requests the metadata of all topics, or only of those that the client uses, for its cache.
 rd_kafka_resp_err_t request_metadata(rd_kafka_t& client, bool all_topics, int timeout_ms);

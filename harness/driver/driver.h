@@ -117,6 +117,9 @@ class Producer {
 public:
     virtual ~Producer() = default;
 
+    // Waits until the client has finished starting, so that a benchmark does not measure its start.
+    // Appends work without this call.
+    virtual Status wait_until_ready() { return {}; }
     // Appends the records as one unit and returns when they are acknowledged in the class the
     // system was opened with.  An error of code kTimeout means that the outcome is unknown;
     // kPoisoned that nothing was sent and this producer will never send again: make another.

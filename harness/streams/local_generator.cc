@@ -27,6 +27,9 @@ public:
             producers_.push_back(std::make_unique<ProducerClient>(*context_, i));
             WALRUS_RETURN_IF_ERROR(producers_.back()->connect());
         }
+        // The producers start at the same time, so their waits overlap.
+        for (const auto& producer : producers_)
+            WALRUS_RETURN_IF_ERROR(producer->wait_until_ready());
         return {};
     }
 

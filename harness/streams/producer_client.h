@@ -24,6 +24,7 @@ public:
     ~ProducerClient();
 
     Status connect();
+    Status wait_until_ready() { return producer_->wait_until_ready(); }
     // Starts sending.  `latency` must stay valid until end_phase() returns.
     void begin_phase(const StreamPhase& phase, LatencySeries& latency);
     // Makes the producer stop sending, without waiting for it.

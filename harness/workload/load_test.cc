@@ -66,6 +66,43 @@ protected:
     std::unique_ptr<System> system_;
 };
 
+// Its producers reject appends until they were asked to finish starting.
+class SlowlyStartingSystem final : public System {
+public:
+    Settings effective_config() override { return {}; }
+    Status create_topics(std::uint32_t) override { return {}; }
+    Result<std::unique_ptr<Producer>> producer(std::uint32_t) override {
+        return std::unique_ptr<Producer>(std::make_unique<StartingProducer>());
+    }
+    Result<std::unique_ptr<Reader>> reader(std::uint32_t) override {
+        return Error{Errc::kUnsupported, "this system has no readers"};
+    }
+    Status stop() override { return {}; }
+
+private:
+    class StartingProducer final : public BlockingProducer {
+    public:
+        Status wait_until_ready() override { return state_ = {}; }
+        Status append(std::uint32_t, std::span<const Bytes>) override { return state_; }
+
+    private:
+        Status state_ = Error{Errc::kIo, "the producer is still starting"};
+    };
+};
+
+TEST_F(LoadTest, TheLoadBeginsWhenEveryProducerIsReady) {
+    row_.workload.max_bytes = 3'000;
+    for (const std::uint32_t slower_percent : {0U, 10U}) {
+        SlowlyStartingSystem system;
+        LoadRequest request{.row = row_, .seed = 1, .run_id = kRunId, .device = BlockDevice()};
+        request.slower_percent = slower_percent;
+        const auto load = run_load(system, request, machine_clock());
+        ASSERT_TRUE(load) << load.error().message;
+        EXPECT_EQ(load->first_error, "");
+        EXPECT_EQ(load->write.records, 30U);
+    }
+}
+
 TEST_F(LoadTest, ClosedLoopsOfAllWritersAddUp) {
     row_.workload.batch = 4;
     row_.workload.max_bytes = 100'000;

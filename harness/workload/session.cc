@@ -164,6 +164,10 @@ Result<std::unique_ptr<LoadSession>> LoadSession::make(System& system, const Wor
                                                          .batch = workload.batch,
                                                          .unique_bodies = may_compress});
     }
+    // The producers start at the same time, so their waits overlap.
+    for (const auto& writer : session->writers_) {
+        WALRUS_RETURN_IF_ERROR(writer.producer->wait_until_ready());
+    }
     return session;
 }
 

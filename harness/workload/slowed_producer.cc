@@ -36,6 +36,8 @@ public:
                    PacedClock& clock)
         : producer_(std::move(producer)), percent_(percent), open_(open), clock_(clock) {}
 
+    Status wait_until_ready() override { return producer_->wait_until_ready(); }
+
     Status append(std::uint32_t topic, std::span<const Bytes> records) override {
         const std::uint64_t begin_ns = delay(took_ns_);
         Status status = producer_->append(topic, records);
