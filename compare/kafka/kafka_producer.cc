@@ -150,8 +150,14 @@ public:
     Status append(std::uint32_t topic, std::span<const Bytes> records) override {
         Append append;
         hand_over(topic, records, append);
-        while (append.remaining.load(std::memory_order_acquire) > 0) {
-            rd_kafka_poll(handle_.get(), kPollMs);
+        for (std::uint32_t seen = finished_appends_; append.remaining > 0;
+             seen = finished_appends_) {
+            // If the polling thread took the report, a poll here would last until its timeout.
+            if (poller_.joinable()) {
+                finished_appends_.wait(seen);
+            } else {
+                rd_kafka_poll(handle_.get(), kPollMs);
+            }
         }
         return append.outcome();
     }
@@ -263,10 +269,14 @@ private:
     }
 
     // `count` records of it have their outcome.
-    void take_away(Append& append, std::size_t count) const {
+    void take_away(Append& append, std::size_t count) {
         harness::Completion* completion = append.completion;
         if (append.remaining.fetch_sub(count, std::memory_order_acq_rel) > count) return;
-        if (completion == nullptr) return;
+        if (completion == nullptr) {
+            ++finished_appends_;
+            finished_appends_.notify_one();
+            return;
+        }
         const std::unique_ptr<Append> done(&append);
         if (abandoned_) return;
         const Status outcome = done->outcome();
@@ -322,7 +332,8 @@ private:
     std::optional<TopicHandles> topics_;
     int transaction_ms_ = kTransactionMs;
     bool is_transactional_ = false;
-    std::vector<rd_kafka_message_t> messages_;  // Of one append; kept for its memory.
+    std::vector<rd_kafka_message_t> messages_;        // Of one append; kept for its memory.
+    std::atomic<std::uint32_t> finished_appends_{0};  // Counts only the calls of append().
     std::thread poller_;
     std::atomic<bool> stopping_{false};
     std::atomic<bool> abandoned_{false};
