@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "walrus/cluster/member/joining/first_member.h"
 #include "walrus/cluster/member/joining/join_message.h"
 #include "walrus/cluster/member/member_file.h"
 #include "walrus/cluster/member/test_members.h"
@@ -58,6 +59,20 @@ TEST_F(VersionUpgradeTest, ANewClusterHasTheHighestVersionBeforeItsFirstBrokerIs
     ASSERT_TRUE(members_.run_until([&] { return members_[1].state().node(1) != nullptr; }));
     EXPECT_EQ(members_[1].state().cluster_version(), cluster::kMaxClusterVersion);
     EXPECT_LT(state_at(1).entry_version, members_[1].state().node(1)->version);
+}
+
+TEST_F(VersionUpgradeTest, AnOlderBuildRejectsARestoredClusterWhoseVersionIsHeld) {
+    members_.defaults().max_cluster_version = 2;
+    ASSERT_TRUE(members_.make_cluster({1}));
+    ASSERT_EQ(members_[1].state().cluster_version(), 2U);
+    MemberOptions& options = members_.node(2).options;
+    options.max_cluster_version = cluster::kMaxClusterVersion;
+    options.hold_cluster_version = true;
+    ASSERT_TRUE(make_first_member(options, [&](cluster::ReplicaId) -> Result<FirstContent> {
+        return FirstContent{.metadata = members_[1].state().data()};
+    }));
+    ASSERT_EQ(required_by_file(2), 2U);
+    EXPECT_EQ(restart_with(2, 1).error().code, Errc::kUnsupported);
 }
 
 TEST_F(VersionUpgradeTest, TheVersionIsRaisedOnlyAfterTheLastBrokerIsUpgraded) {

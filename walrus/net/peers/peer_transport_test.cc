@@ -71,6 +71,13 @@ public:
         const auto frame = decode_peer_frame(bytes);
         return frame ? frame->kind : PeerFrameKind{};
     }
+    // Reads until the connection ends, and returns how it ended.
+    asio::error_code drain() {
+        std::array<std::byte, 4096> bytes{};
+        asio::error_code error;
+        while (!error) socket_->read_some(asio::buffer(bytes), error);
+        return error;
+    }
     void send(const std::string& bytes) { asio::write(*socket_, asio::buffer(bytes)); }
     void close() { socket_.reset(); }
 
@@ -253,6 +260,8 @@ TEST_F(PeerTransportTest, ASilentPeerIsDisconnectedAndDialedAgain) {
         wait_for("1 connected 2", round);
         EXPECT_EQ(silent.receive(), PeerFrameKind::kPing);
         wait_for("1 disconnected 2", round);
+        // After an orderly close, the kernel would go on delivering old heartbeats.
+        EXPECT_EQ(silent.drain(), asio::error::connection_reset);
     }
 }
 

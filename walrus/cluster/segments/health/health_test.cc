@@ -353,6 +353,44 @@ TEST(PausedBroker, DoesNotMistakeItsOwnSilenceForABlockedLink) {
     EXPECT_TRUE(health.sick().contains(3));
 }
 
+TEST(RelapsedBroker, WaitsTenMinutesForLeadersUntilItsRelapseIsForgotten) {
+    TestNodes nodes(3);
+    ClusterHealth health(1, nodes.state(), 30);
+    health.tick(true);
+    const auto probation_ticks = [&] {
+        health.withhold_leaders(3);
+        int ticks = 0;
+        for (; !health.may_lead(3) && ticks < 100'000; ++ticks) health.tick(true);
+        return ticks;
+    };
+    EXPECT_EQ(probation_ticks(), 600);
+    EXPECT_EQ(probation_ticks(), 12'000);
+    for (int i = 0; i < 12'000; ++i) health.tick(true);
+    EXPECT_EQ(probation_ticks(), 600);
+}
+
+TEST(SlowlyJoiningBroker, IsNotMarkedDownAgainBetweenItsRegistrationAndItsFirstHeartbeat) {
+    TestNodes nodes(3);
+    Controller controller({.suspect_ticks = 30}, 1, nodes.state());
+    Output out;
+    controller.set_active(true, out);
+    // This controller never hears from broker 3.
+    const auto run = [&](int ticks) {
+        for (int i = 0; i < ticks; ++i) {
+            controller.health().on(2, HealthHeartbeat{.boot = nodes.state().node(2)->boot});
+            controller.tick(nodes.wall_ms, out);
+            for (CommandBody& body : std::exchange(out.proposals, {})) nodes.apply(std::move(body));
+        }
+        return nodes.state().node(3)->serves();
+    };
+    ASSERT_FALSE(run(40));
+    nodes.start(3);
+    ASSERT_TRUE(nodes.state().node(3)->serves());
+    controller.update_nodes(out);
+    EXPECT_TRUE(run(20));
+    EXPECT_FALSE(run(20)) << "a registration counts as only one heartbeat";
+}
+
 TEST(SlowFollower, DoesNotLeadEvenIfItIsAskedTo) {
     TestNodes nodes(3);
     const TopicId topic = nodes.create_topic(2);
