@@ -4,6 +4,7 @@
 
 #include <cmath>
 
+#include "harness/stats/rank_test.h"
 #include "walrus/base/random.h"
 #include "walrus/testing/seed.h"
 
@@ -75,16 +76,25 @@ TEST(ChangePoints, WhatIsTooSmallToMatterIsNotMarked) {
     EXPECT_EQ(find_changes(values, {.least_effect = 0.01}).size(), 1u);
 }
 
-// With the last two seeds, the rank test puts the step four points too early.
 TEST(ChangePoints, TheLatestStepOfALongHistoryIsFound) {
-    for (const std::uint64_t seed : {kFixedSeed, 254090122597952UL, 223198588333061UL}) {
-        SeededRandom random(seed);
+    for (const bool misleads_rank_test : {false, true}) {
+        SeededRandom random(kFixedSeed);
         std::vector<double> values;
-        add_points(values, 200, 100, 0.05, random);
+        add_points(values, 196, 100, 0.05, random);
+        add_points(values, 4, misleads_rank_test ? 94 : 100, 0.005, random);
         add_points(values, 8, 75, 0.05, random);
+        const auto p_at = [&](std::ptrdiff_t split) {
+            return mann_whitney_p(std::vector(values.begin(), values.begin() + split),
+                                  std::vector(values.begin() + split, values.end()));
+        };
+        // If the four points before the step are the lowest so far, the rank test splits too early.
+        if (misleads_rank_test) {
+            for (const std::ptrdiff_t later : {197, 198, 199, 200})
+                ASSERT_LT(p_at(196), p_at(later));
+        }
         const auto changes = find_changes(values);
-        ASSERT_FALSE(changes.empty()) << "seed " << seed;
-        EXPECT_EQ(changes.back().first, 200u) << "seed " << seed;
+        ASSERT_FALSE(changes.empty()) << misleads_rank_test;
+        EXPECT_EQ(changes.back().first, 200u) << misleads_rank_test;
     }
 }
 
