@@ -14,9 +14,8 @@ namespace {
 
 std::string replay_command(std::uint64_t seed) {
     const ::testing::TestInfo* test = ::testing::UnitTest::GetInstance()->current_test_info();
-    return "WALRUS_SEED=" + std::to_string(seed) +
-           " walrus_sim_cluster_test --gtest_filter=" + test->test_suite_name() + "." +
-           test->name();
+    return "WALRUS_SEED=" + std::to_string(seed) + " '" + program_invocation_name +
+           "' --gtest_filter=" + test->test_suite_name() + "." + test->name();
 }
 
 struct Totals {

@@ -7,6 +7,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <cinttypes>
 #include <cstdio>
 #include <ctime>
@@ -83,8 +84,8 @@ bool run_seed(std::uint64_t seed, Totals& totals) {
                  " faults: WALRUS_SIM_FAULTS=" + join(needed);
     }
     ADD_FAILURE() << "seed " << seed << ": " << *result.violation
-                  << "\nreplay: WALRUS_SIM_SEEDS=1 WALRUS_SEED=" << seed
-                  << " walrus_sim_segments_test --gtest_filter=*UnderEveryFault" << faults;
+                  << "\nreplay: WALRUS_SIM_SEEDS=1 WALRUS_SEED=" << seed << " '"
+                  << program_invocation_name << "' --gtest_filter='*UnderEveryFault'" << faults;
     return false;
 }
 

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <csignal>
 #include <cstdio>
 #include <ctime>
@@ -67,12 +68,11 @@ protected:
 
     SimulationResult replayable_run(const SimulationOptions& options) {
         replay_command = fmt::format(
-            "{}WALRUS_SIM_SEEDS=1 WALRUS_SEED={} WALRUS_LOOPS={} walrus_sim_broker_test "
-            "--gtest_filter='*EveryFault'",
+            "{}WALRUS_SIM_SEEDS=1 WALRUS_SEED={} WALRUS_LOOPS={} '{}' --gtest_filter='*EveryFault'",
             test_switch("WALRUS_SIM_OBJECT_STORE") ? "WALRUS_SIM_OBJECT_STORE=1 "
             : test_switch("WALRUS_SIM_QUEUE")      ? "WALRUS_SIM_QUEUE=1 "
                                                    : "",
-            options.seed, options.loops);
+            options.seed, options.loops, program_invocation_name);
         return simulate(options);
     }
 
