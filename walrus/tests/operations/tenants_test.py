@@ -137,6 +137,18 @@ class Tenants(ClusterCase):
             self.assertEqual(listed.count("\n"), count + 1)
             self.assertTrue(listed == self.cli(f"{noun} list"), noun)
 
+    def test_every_loop_enforces_the_acls_of_produce_and_fetch(self) -> None:
+        self.cli("topics create payments")
+        self.cli("acls add allow user-1 all topic:payments")
+        self.add_users((0, 1))  # A broker that knows these users also knows the topic and the ACL.
+        for node in self.nodes.values():
+            # The connections stay open, so the broker spreads them over its loops.
+            for user in 3 * [0] + 3 * [1]:
+                client = self.connect(node.kafka, user)
+                errors = client.produce("payments", batch(b"x"))[0], client.fetch("payments", 0)[0]
+                self.assertEqual([error == TOPIC_DENIED for error in errors], 2 * [user == 0],
+                                 errors)
+
     def test_quotas_of_a_client_id_hold_on_all_loops(self) -> None:
         self.add_users((0, 1))
         self.cli("acls add allow * all topic:*")

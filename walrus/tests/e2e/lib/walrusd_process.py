@@ -7,6 +7,8 @@ import signal
 import subprocess
 import tarfile
 import tempfile
+import threading
+import time
 import unittest
 import urllib.request
 from pathlib import Path
@@ -17,6 +19,7 @@ from lib.waiting import PATIENCE_S as PATIENCE_S
 from lib.waiting import until
 
 ANY_PORTS = ("--client-port=0", "--kafka-port=0", "--admin-port=0")
+START_LIMIT_S = 4 * PATIENCE_S
 SANITIZER_REPORT = re.compile(r"(?:ERROR|WARNING|SUMMARY): \w+Sanitizer|:\d+: runtime error: ")
 
 
@@ -103,15 +106,26 @@ class Walrusd:
             self.wait_until_ready()
 
     def wait_until_ready(self) -> None:
-        """Reads the listeners' addresses from the ready line.  Fails if the server exits first."""
+        """Reads the listeners' addresses from the ready line.  Fails if the server exits first.
+
+        A server that is not ready after START_LIMIT_S is killed, so that the test shows its log.
+        """
         assert self.process and self.process.stdout
-        for line in self.process.stdout:
-            if line.startswith("walrusd ready"):
-                addresses = dict(re.findall(r"(\w+)=(\S+)", line))
-                self.client, self.kafka, self.admin = (
-                    addresses.get(name, "") for name in ("client", "kafka", "admin"))
-                return
-        raise AssertionError(f"walrusd ended with {self.wait()}:\n{self.log()}")
+        deadline = time.monotonic() + START_LIMIT_S
+        watchdog = threading.Timer(START_LIMIT_S, self.process.kill)
+        watchdog.start()
+        try:
+            ready = next((line for line in self.process.stdout
+                          if line.startswith("walrusd ready")), None)
+        finally:
+            watchdog.cancel()
+        if ready is None:
+            is_late = time.monotonic() >= deadline
+            limit = f" because it was not ready after {START_LIMIT_S} s" if is_late else ""
+            raise AssertionError(f"walrusd ended with {self.wait()}{limit}:\n{self.log()}")
+        addresses = dict(re.findall(r"(\w+)=(\S+)", ready))
+        self.client, self.kafka, self.admin = (
+            addresses.get(name, "") for name in ("client", "kafka", "admin"))
 
     def send_signal(self, number: int) -> None:
         assert self.process
