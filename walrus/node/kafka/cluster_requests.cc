@@ -66,12 +66,26 @@ MetadataDescription::Topic describe_topic(const Context& context, const std::str
     return topic;
 }
 
+// Clients send administrative requests to the broker that Metadata names as the controller, and
+// kafkajs gives up if that broker is not listed.  Every broker executes those requests, so another
+// live one is named during an election.  A broker names itself only if it is the controller,
+// because backups rely on that to read a current list of topics.
+broker::BrokerId controller_for_clients(const broker::ClusterDescription& cluster) {
+    if (std::ranges::count(cluster.brokers, cluster.controller, &broker::BrokerAddress::id) > 0)
+        return cluster.controller;
+    const auto other = std::ranges::find_if(cluster.brokers, [&](const auto& each) {
+        return each.id != cluster.self && !each.is_fenced;
+    });
+    return other == cluster.brokers.end() ? cluster.controller : other->id;
+}
+
 void describe_cluster(const Context& context, MetadataDescription& response) {
     broker::ClusterDescription cluster = cluster_at(context.broker, context.listener);
     response.cluster_id = std::move(cluster.cluster_id);
-    response.controller_id = cluster.controller;
     response.brokers.clear();
     std::erase_if(cluster.brokers, [](const auto& each) { return !each.is_in_metadata; });
+    response.elected_controller = cluster.controller;
+    response.controller_id = controller_for_clients(cluster);
     for (broker::BrokerAddress& address : cluster.brokers)
         response.brokers.push_back({.node_id = address.id,
                                     .host = std::move(address.kafka_host),
@@ -107,7 +121,8 @@ bool is_failing_over(const Context& context, const MetadataDescription& response
 
 // Returns true if the cluster has just lost its controller.  No topic has the empty name.
 bool is_electing(const Context& context, const MetadataDescription& response) {
-    if (response.controller_id < 0) return context.outages->is_recent("", 0, context.loop.now_ms());
+    if (response.elected_controller < 0)
+        return context.outages->is_recent("", 0, context.loop.now_ms());
     context.outages->end("");
     return false;
 }
@@ -143,7 +158,7 @@ void look_again(const Context& context, const MetadataAnswer& answer, std::uint6
     };
     const auto decide = [context, answer, until_ms] {
         const std::vector<MetadataDescription::Topic>& topics = answer->response.topics;
-        const std::int32_t controller = answer->response.controller_id;
+        const std::int32_t former_controller = answer->response.elected_controller;
         describe_cluster(context, answer->response);
         const bool awaits_controller = is_electing(context, answer->response);
         if (context.loop.now_ms() >= until_ms) return;
@@ -153,7 +168,8 @@ void look_again(const Context& context, const MetadataAnswer& answer, std::uint6
         for (const MetadataDescription::Topic& topic : topics)
             partitions += topic.partitions.size();
         const std::uint64_t pause_ms = std::min(partitions / kPartitionsPerMs, kElectionMs);
-        if (answer->response.controller_id >= 0 && answer->response.controller_id != controller)
+        const std::int32_t controller = answer->response.elected_controller;
+        if (controller >= 0 && controller != former_controller)
             look_again(context, answer, std::max(kNewsMs, pause_ms), until_ms);
         else if (is_failing_over(context, answer->response) || awaits_controller)
             look_again(context, answer, std::max(kLookMs, pause_ms), until_ms);

@@ -60,6 +60,7 @@ struct MetadataDescription {
 
     static constexpr auto kKey = protocol::kafka::MetadataResponse::kKey;
     BrokerLists lists = {};
+    std::int32_t elected_controller = -1;  // It is not sent, and is -1 during an election.
     std::int32_t throttle_time_ms = 0;
     std::vector<protocol::kafka::MetadataBroker> brokers = {};
     std::optional<std::string> cluster_id = {};

@@ -264,6 +264,25 @@ TEST_F(RequestsTest, TheCoordinatorOfAGroupIsTheControllerOfACluster) {
     EXPECT_EQ(call<FindCoordinatorResponse>(2, request).error, ErrorCode::kCoordinatorNotAvailable);
 }
 
+TEST_F(RequestsTest, DuringAnElectionMetadataNamesAnotherLiveBrokerAsTheController) {
+    broker_sim::BrokerHost& second = add_broker();
+    broker_sim::BrokerHost& third = add_broker();
+    ASSERT_TRUE(run_until([&] { return second.broker().cluster().metadata->voters.size() == 3; }));
+    handler = second.server().kafka_service().make_handler("10.0.0.7:40312");
+    const auto named = [&] {
+        return call<MetadataResponse>(7, MetadataRequest{.topics = std::vector<MetadataTopic>()})
+            .controller_id;
+    };
+    EXPECT_EQ(named(), 1);
+    stop();
+    ASSERT_TRUE(run_until([&] { return second.broker().cluster().controller < 0; }));
+    EXPECT_EQ(named(), 3);
+    ASSERT_LT(second.broker().cluster().controller, 0) << "the election has already ended";
+    third.crash(testing::CrashKind::kKill);
+    advance_ms(30'000);
+    EXPECT_EQ(named(), -1) << "only the controller may name itself";
+}
+
 // --- where a partition begins and ends ---
 
 TEST_F(RequestsTest, OffsetsAreListedByEndAndByTime) {
