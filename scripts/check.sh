@@ -391,7 +391,8 @@ run_step() {
         format) check_format ;;
         gate) build gate && run_tests gate gate -LE '^sim$' -E "$slow_tests|$minio_tests" ;;
         slow)
-            build gate && run_tests slow gate -j 4 -R "$slow_tests" -E "$java_tests|$minio_tests"
+            # These tests mostly wait: four at a time leave more than half of two cores unused.
+            build gate && run_tests slow gate -j 6 -R "$slow_tests" -E "$java_tests|$minio_tests"
             ;;
         faults | rare-faults)
             run_suite "$1" --jobs 4 "${busy_host[@]}" --set system.0.settings.broker.loops=3

@@ -32,6 +32,8 @@ if(WALRUS_BUILD_TESTS AND WALRUS_HARNESS_PROOFS)
                                ${group})
   endforeach()
   walrus_harness_script_test(compare.command.VerdictTable verdict_table_test.py)
+  set_tests_properties(compare.command.ShippedDrivers compare.command.VerdictTable
+                       PROPERTIES COST 100)
   walrus_harness_script_test(compare.command.GrayFailures gray_failures_test.py)
   if(TARGET walrusd)
     walrus_harness_script_test(compare.command.BrokerVerdicts broker_verdicts_test.py

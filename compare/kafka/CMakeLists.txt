@@ -70,4 +70,5 @@ if(WALRUS_BUILD_TESTS AND TARGET walrusd AND TARGET walrus-cli)
     walrus_harness_script_test(compare.kafka_workload.${group} kafka_workload_test.py
                                $<TARGET_FILE:walrusd> $<TARGET_FILE:walrus-cli> ${group})
   endforeach()
+  set_tests_properties(compare.kafka_workload.OnACluster compare.java_client PROPERTIES COST 100)
 endif()
