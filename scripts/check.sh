@@ -4,7 +4,8 @@
 #   check.sh [--quick | --full | --only STEP,...] [--also STEP,...] [OPTION...]
 #     --quick     the rules, and all tests with ASan and UBSan (the step dev)
 #     --full      every step below; run it before a release.  In a clean checkout, it skips the
-#                 steps that have passed at this commit on this machine.
+#                 steps that have passed at this commit on this machine.  The packages and the
+#                 archive need a clean system, so scripts/clean_root.sh tests them instead.
 #     --only      only the named steps
 #     --also      these steps too
 #     --no-setup  install nothing, except the other systems that a step tests
@@ -35,6 +36,9 @@
 #     spec-full     all models and known bugs of the specification
 #     differential  the same random requests to Kafka and to Walrus, on one broker and on three
 #     kafka-suite   Kafka's own integration tests on Walrus (needs Maven Central and namespaces)
+#     clients       Kafka Streams, Connect, Flink, Debezium and client libraries, on one broker and
+#                   on three (needs Maven Central, micromamba, a current Go, npm and pip)
+#     migration     migrations from real Kafka brokers (needs Maven Central)
 #     kubernetes    the Helm chart, and Kafka's Compose files (needs micromamba, git history)
 #     stores        the known crash defects of public stores (needs a current Go, npm and pip)
 #     known-losses  the published data losses of Kafka, NATS and Redis (needs a current Go)
@@ -59,9 +63,11 @@ unsliced_steps=("${rules[@]}" gate slow faults rare-faults java object-store upg
     spec sanitized threads clang-tidy)
 # The scenarios come first, so that the other steps are built while they wait.
 sliced_steps=(gray gray-full gray-kafka scenarios partitions mutants known-losses stores
-    differential kafka-suite kubernetes spec-full dev-programs dev-scripts tsan fuzz headers)
+    differential kafka-suite clients migration kubernetes spec-full dev-programs dev-scripts tsan
+    fuzz headers)
 declare -A part_counts=([scenarios]=3 [dev-programs]=4 [dev-scripts]=3 [tsan]=2 [gray-kafka]=3
-    [gray-full]=7 [known-losses]=2 [spec-full]=4 [kafka-suite]=4 [stores]=3)
+    [gray-full]=7 [known-losses]=2 [spec-full]=4 [kafka-suite]=4 [stores]=3 [clients]=2
+    [migration]=2)
 declare -A suites=(
     [faults]=scenarios/suites/quick.toml
     [rare-faults]=scenarios/suites/rare-faults.toml
@@ -180,7 +186,8 @@ locked() { flock --close "$logs/$1.lock" "${@:2}"; }
 # build PRESET [TARGET...]
 build() {
     building configure "$1" &&
-        building locked "$1" cmake --build --preset "$1" ${2:+--target "${@:2}"}
+        building locked "$1" cmake --build --preset "$1" ${2:+--target "${@:2}"} &&
+        echo "The build has finished."
 }
 
 install() { scripts/setup.sh "$@" --without-checks --without-rust; }
@@ -293,6 +300,19 @@ differential() {
         scripts/diff_kafka.py build/gate/walrus/node/walrusd --brokers "$brokers" --requests 8000 \
             --seed $((WALRUS_SEED % (1 << 32))) --shrink-seconds 60 || return
     done
+}
+
+# try_clients BROKERS
+try_clients() {
+    build gate walrusd &&
+        WALRUSD=$PWD/build/gate/walrus/node/walrusd scripts/clients.sh --nodes "$1"
+}
+
+# try_migration SCRIPT ARGUMENT...
+try_migration() {
+    install --with-clients && build gate walrusd walrus-cli &&
+        /usr/bin/python3 -B "walrus/tests/migration/$1" "$PWD/build/gate/walrus/node/walrusd" \
+            "$PWD/build/gate/walrus/client/cli/walrus-cli" "${@:2}"
 }
 
 # Does the part of a step that only needs CPU time.
@@ -423,6 +443,14 @@ run_step() {
                     /usr/bin/python3 -B walrus/tests/deployment/chart_test.py
             ;;
         differential) differential ;;
+        clients) if [[ $1 == *.1 ]]; then try_clients 1; else try_clients 3; fi ;;
+        migration)
+            if [[ $1 == *.1 ]]; then
+                try_migration migration_under_load.py
+            else
+                try_migration migration_sources.py --seed $((WALRUS_SEED % (1 << 30)))
+            fi
+            ;;
         kafka-suite)
             install --with-kafka-tests && build gate walrusd walrus-cli &&
                 env -u WALRUSD -u WALRUS_CLI scripts/kafka_suite.py --shard "$(shard_of "$1")"
@@ -482,8 +510,9 @@ if ! $setup || step setup scripts/setup.sh; then
         if $began_clean; then rm -f "$passed_steps/$name"; fi
         command=(run_step "$name")
         [[ $name != "$stoppable_step" ]] || command=(run_until "$slice_deadline_s" "${command[@]}")
-        # A scenario without a verdict is no failure, but --full must try its step again.
+        # A skipped step or a scenario without a verdict is no failure, but --full must try again.
         if step "$name" "${command[@]}" && $began_clean && is_clean &&
+            ((step_passed > 0 || step_skipped == 0)) &&
             ! grep -q '^No verdict: ' "$logs/$name.log"; then
             mkdir -p "$passed_steps" && touch "$passed_steps/$name"
         fi

@@ -5,7 +5,8 @@
 #   clients.sh [--nodes 1|3] [--only WORD] [--help]
 #     --nodes N    only a cluster of this size
 #     --only WORD  only the rows that have this word
-# WALRUSD names the server (default: it is built).  Needs a JDK, Go, Node 22.22 and PostgreSQL.
+# WALRUSD names the server (default: it is built).  Needs a current Go, and installs the rest
+# with `setup.sh --with-clients`.
 # Logs are in build/clients/.  The exit code is 0 only when everything works.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
@@ -14,15 +15,10 @@ if [[ " $* " == *" --help "* ]]; then
     sed -n '2,/^set /{/^set /d;s/^# \?//;p}' "${BASH_SOURCE[0]}"
     exit 0
 fi
-for tool in javac go npm; do
-    command -v "$tool" >/dev/null || { echo "clients.sh: install $tool first" >&2 && exit 2; }
-done
-if ! printf 'v22.22\n%s\n' "$(node --version)" | sort -CV; then
-    echo "clients.sh: the JavaScript clients need Node 22.22 or later; put it first in PATH" >&2
-    exit 2
-fi
+command -v go >/dev/null || { echo "clients.sh: install a current Go first" >&2 && exit 2; }
+PATH=$PWD/build/node/bin:$PATH
 {
-    scripts/setup.sh --with-kafka --without-checks --without-rust
+    scripts/setup.sh --with-clients --without-checks --without-rust || exit 2
     if [[ -z ${WALRUSD:-} ]]; then
         cmake --preset release -D WALRUS_BUILD_TESTS=OFF -D WALRUS_BUILD_BENCH=OFF
         cmake --build --preset release -t walrusd

@@ -8,6 +8,8 @@
 #     --without-rust    omit Rust, which only the comparison with the original Rust Walrus needs
 #     --with-kafka      add Java, Maven and a Kafka broker to compare against
 #     --with-kafka-tests  add Java, Maven and Kafka's test jars for scripts/kafka_suite.py
+#     --with-clients    add Kafka, a JDK, PostgreSQL and Node for scripts/clients.sh (an old Node
+#                       needs micromamba)
 #     --with-minio      add MinIO for the tests of object storage (needs micromamba)
 #     --with-helm       add Helm and a Kubernetes API server for the chart (needs micromamba)
 #     --with-nats       build a current NATS server for scenarios/known (needs Go 1.26)
@@ -19,6 +21,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 with_kafka=false
 with_kafka_tests=false
+with_clients=false
 with_minio=false
 with_helm=false
 with_nats=false
@@ -34,6 +37,7 @@ for argument in "$@"; do
         --with-packaging) with_packaging=true ;;
         --with-kafka) with_kafka=true ;;
         --with-kafka-tests) with_kafka_tests=true ;;
+        --with-clients) with_clients=true with_kafka=true ;;
         --with-minio) with_minio=true ;;
         --with-helm) with_helm=true ;;
         --with-nats) with_nats=true ;;
@@ -150,6 +154,11 @@ fi
 if $with_packaging; then packages+=(debhelper help2man patchelf po-debconf); fi
 if $with_kafka; then packages+=(python3-kafka); fi # scripts/diff_kafka.py
 if $with_kafka_tests; then packages+=(iproute2 openssl); fi
+if $with_clients; then
+    packages+=(kcat python3-pip)
+    command -v javac >/dev/null || packages+=(default-jdk-headless)
+    compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || packages+=(postgresql)
+fi
 if $list; then
     printf '%s\n' "${packages[@]}"
     exit 0
@@ -331,7 +340,20 @@ fetch_helm() {
         mkdir -p build/tools && ln -sf ../helm/bin/{etcd,kube-apiserver,kubectl,helm} build/tools/
 }
 
+# Installs Node from conda-forge into build/node, unless the installed version is new enough.
+fetch_node() {
+    local version
+    version=$(PATH=$PWD/build/node/bin:$PATH node --version 2>/dev/null) || version=v0
+    dpkg --compare-versions "${version#v}" ge 22.22 && return
+    echo "setup.sh: fetching Node"
+    micromamba create --quiet --yes --prefix "$PWD/build/node" --override-channels \
+        --channel conda-forge 'nodejs>=22.22,<23' >&2
+}
+
 install_packages
+if $with_clients && ! fetch_node; then
+    die "cannot install Node: --with-clients needs micromamba, or Node 22.22 or later, on PATH."
+fi
 if $with_helm && ! fetch_helm; then
     die "cannot install Helm: --with-helm needs micromamba on PATH. You can also put helm, kubectl,
 kube-apiserver and etcd into build/tools."

@@ -90,6 +90,29 @@ class Coverage(InClone):
         self.assertEqual(suites - set(full.values()), set())
         self.assertLess(set(self.steps("bash", ".ci/run")), set(full))
 
+    def test_each_step_runs_the_suite_that_it_lists(self):
+        for stub in ("cmake", "ctest", "scripts/setup.sh"):
+            self.script(stub, "true")
+        self.script("scripts/checks/suite.py", 'echo "$2 $*" >>../suites')
+        (self.clone / "build/kafka").mkdir(parents=True)
+        (self.clone / "build/kafka/pom.xml").touch()
+        steps = {step: suite for step, suite in self.full().items() if suite}
+        self.command("env", f"PATH={self.clone}:/usr/bin:/bin", "scripts/check.sh", "--no-setup",
+                     "--only", ",".join(steps))
+        calls = (self.home / "suites").read_text().splitlines()
+        self.assertEqual([call.split()[0] for call in calls], list(steps.values()))
+        # A small host defaults to one event loop.
+        for step in ("faults", "rare-faults"):
+            self.assertIn("broker.loops=3", dict(zip(steps, calls))[step])
+
+    def test_every_script_of_the_brokers_tests_is_run(self):
+        runners = "".join(path.read_text() for path in (
+            ROOT / "scripts/check.sh", *(ROOT / "walrus/tests").rglob("CMakeLists.txt")))
+        scripts = [path.stem for path in (ROOT / "walrus/tests").glob("*/*.py")
+                   if path.stem.endswith("_test") or path.parent.name == "migration"]
+        self.assertGreater(len(scripts), 50)
+        self.assertEqual([name for name in scripts if not re.search(rf"\b{name}\b", runners)], [])
+
     def test_full_runs_every_fault_scenario(self):
         listed = set().union(*(files_in(ROOT / suite) for suite in self.full().values() if suite))
         shipped = {path for folder in ("gray", "known", "mutants", "recovery", "resilience")
@@ -145,6 +168,15 @@ class Results(InClone):
         self.assertEqual(everything - set(self.full()), {"layers"})
         self.commit()
         self.assertEqual(set(self.full()), everything)
+
+    def test_a_skipped_step_is_not_recorded(self):
+        for version, is_left in ((19, True), (14, False)):
+            self.script("../clang-format-14", f"echo clang-format version {version}.0.6")
+            for folder in ("walrus", "harness", "compare"):
+                (self.clone / folder).mkdir(exist_ok=True)
+            self.command("env", f"PATH={self.home}:/usr/bin:/bin", "scripts/check.sh", "--no-setup",
+                         "--only", "format")
+            self.assertEqual("format" in self.full(), is_left)
 
     def test_a_later_failure_cancels_a_pass(self):
         self.check("layers")

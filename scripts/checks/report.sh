@@ -16,6 +16,7 @@ remarks=()
 progress_of() {
     awk -F'[][/ ]+' '
         /^\[[0-9]+\/[0-9]+\] / { state = "building, " $2 " of " $3 }
+        /^The build has finished/ { state = "" }
         /^ *[0-9]+\/[0-9]+ Test / { sub(/^ +/, ""); state = "testing, " $1 " of " $2 }
         /^report: / { state = ++runs " runs done" }
         END { print state ? state : "running" }' "$1"
@@ -41,7 +42,7 @@ cpu_seconds() { awk -v hz="$(getconf CLK_TCK)" '{ print int(($16 + $17) / hz) }'
 # Prints the lines of a log that name its failures, or else its last lines.
 failures_in() {
     local scenario='^[^ ]+ / [^ ]+: |^  ! | ended with exit code '
-    local test='^(ERROR|FAIL): |^To repeat this test: '
+    local test='^(ERROR|FAIL): |^To repeat this test: |: FAILS$'
     { grep -E "$scenario|$test" "$1" | grep -vE ': passed$|! busy machine' || tail -n 3 "$1"; } |
         tail -n 12
 }
@@ -76,7 +77,7 @@ run_until() {
 # Succeeds if the log of a stopped step shows a failure, although it lacks the closing summary.
 shows_failure() {
     grep -qE -e '\*\*\*(Failed|Exception|Timeout|Not Run)|^FAILED|^(ERROR|FAIL): ' \
-        -e ': safety violation$' "$1"
+        -e ': (safety violation|FAILS)$' "$1"
 }
 
 # step NAME COMMAND...: runs it into its log, shows the log when it fails, and goes on.

@@ -34,13 +34,6 @@ def again_and_again(*command: str) -> Trial:
     return through_kills
 
 
-def differential(nodes: Nodes) -> None:
-    """Runs the differential test, which starts and restarts its own clusters."""
-    subprocess.run([str(Path(__file__).parents[1] / "diff_kafka.py"), nodes.program, "--seed=1",
-                    f"--brokers={nodes.count}", "--requests=8000", "--shrink-seconds=60",
-                    f"--directory={nodes.directory}"], stdout=sys.stderr, check=True)
-
-
 ROWS: list[tuple[str, str, Trial]] = [
     ("Kafka Streams 4.4.0", "word count, at least once; its store is wiped and restored",
      program(*JAVA, "CountWords", "at_least_once")),
@@ -69,7 +62,6 @@ ROWS: list[tuple[str, str, Trial]] = [
      again_and_again("node", "platformatic.mjs")),
     ("every client library above", "compacted gaps at the start, middle and end of a log, "
      "with `read_committed`", compacted_gaps),
-    ("differential test", "8,000 random requests get the responses of Kafka 4.4.0", differential),
 ]
 
 
@@ -80,8 +72,7 @@ def verdict(trial: Trial, nodes: Nodes) -> str:
     except (AssertionError, subprocess.SubprocessError) as error:
         print(f"{error}; see {nodes.directory}", file=sys.stderr)
         return "FAILS"
-    saw_kills = nodes.kills > kills and trial is not differential
-    return "works" + (f"; kills: {nodes.kills - kills}" if saw_kills else "")
+    return "works" + (f"; kills: {nodes.kills - kills}" if nodes.kills > kills else "")
 
 
 def main() -> int:
@@ -109,7 +100,10 @@ def main() -> int:
             nodes.close()
     table.insert(1, ["---"] * len(table[0]))
     print("\n".join(f"| {' | '.join(line)} |" for line in table))
-    return int(any("FAILS" in line for line in table))
+    verdicts = [cell for line in table[2:] for cell in line[2:]]
+    failed = verdicts.count("FAILS")
+    print(f"Tests: {len(verdicts) - failed} passed, {failed} failed, 0 skipped", file=sys.stderr)
+    return int(failed > 0)
 
 
 if __name__ == "__main__":
