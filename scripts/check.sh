@@ -38,7 +38,7 @@
 #     kafka-suite   Kafka's own integration tests on Walrus (needs Maven Central and namespaces)
 #     clients       Kafka Streams, Connect, Flink, Debezium and client libraries, on one broker and
 #                   on three (needs Maven Central, micromamba, a current Go, npm and pip)
-#     migration     migrations from real Kafka brokers (needs Maven Central)
+#     migration     migrations from real Kafka brokers (needs Maven Central and micromamba)
 #     kubernetes    the Helm chart, and Kafka's Compose files (needs micromamba, git history)
 #     stores        the known crash defects of public stores (needs a current Go, npm and pip)
 #     known-losses  the published data losses of Kafka, NATS and Redis (needs a current Go)
