@@ -48,7 +48,9 @@ Result<NodeList> find_role_once(const KafkaOptions& options, harness::NodeGroup&
         };
         const std::uint32_t id = role == Role::kController ? view->controller : view->leader;
         const auto one = node_of(id);
-        if (!one || !nodes.check_alive(*one)) {
+        const bool is_unconfirmed =
+            role == Role::kController && hints.controller_names_itself && one != i;
+        if (!one || is_unconfirmed || !nodes.check_alive(*one)) {
             last = Error{Errc::kTimeout,
                          fmt::format("n{} knows no running {}", i + 1, harness::role_name(role))};
             continue;

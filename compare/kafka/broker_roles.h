@@ -21,6 +21,8 @@ struct RoleHints {
     std::function<std::optional<std::uint32_t>(std::uint32_t id)> node_of = {};
     // Without it, the controller is the one that the Metadata response names.
     std::function<bool(std::uint32_t node)> is_controller = {};
+    // Accepts only a broker that names itself.  During an election, walrusd names another broker.
+    bool controller_names_itself = false;
     // Identifies the replicas on brokers that Metadata omits while it considers them to be down.
     BrokerPorts initial_ports = {};
 };

@@ -174,7 +174,8 @@ RoleHints ServerGroup::role_hints() const {
         if (found == servers_.end()) return std::nullopt;
         return static_cast<std::uint32_t>(found - servers_.begin());
     }};
-    if (kind_.brand == Brand::kWalrusd) return hints;
+    hints.controller_names_itself = kind_.brand == Brand::kWalrusd;
+    if (hints.controller_names_itself) return hints;
     hints.is_controller = [this](std::uint32_t node) {
         return query_active_controller_epoch(servers_[node]).has_value();
     };
