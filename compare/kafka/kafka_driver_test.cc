@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "compare/kafka/broker_roles.h"
 #include "compare/kafka/kafka_admin.h"
 #include "compare/kafka/kafka_options.h"
 #include "compare/kafka/kafka_producer.h"
@@ -72,6 +73,28 @@ TEST_F(MockClusterTest, WhatWasAcknowledgedIsReadBackInOrder) {
     append(*writer, {"b", "", "c"});
     EXPECT_EQ(read_all(*reader()), (Texts{"a", "b", "", "c"}));
     EXPECT_EQ(read_all(*reader()), (Texts{"a", "b", "", "c"}));  // Nothing is left behind.
+}
+
+TEST_F(MockClusterTest, ABrokerThatOnlyOthersNameIsNotTheController) {
+    const harness::ScratchDirectory directory;
+    harness::NodeGroup nodes;
+    for (const std::uint32_t node : {0U, 1U}) {
+        const std::string path = directory.path() + "/" + std::to_string(node);
+        std::filesystem::create_directory(path);
+        ASSERT_TRUE(nodes.start(node, {.name = "n" + std::to_string(node + 1),
+                                       .directory = path,
+                                       .data = path + "/data",
+                                       .place = {},
+                                       .address = options_.address,
+                                       .arguments = {"/bin/sleep", "1000"}}));
+    }
+    // In the first two responses, each broker names the other one.  Then the first one is elected.
+    int responses = 0;
+    const RoleHints hints{.node_of = [&](std::uint32_t) { return ++responses == 1 ? 1U : 0U; },
+                          .controller_names_itself = true};
+    EXPECT_EQ(find_role(options_, nodes, hints, harness::Role::kController, "one").value(),
+              std::vector<std::uint32_t>{0});
+    EXPECT_GE(responses, 3);
 }
 
 TEST_F(MockClusterTest, APartitionWithALeaderIsNotReadyUntilListOffsetsSucceeds) {

@@ -4,9 +4,11 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <functional>
 
 #include "walrus/cluster/member/test_members.h"
 #include "walrus/cluster/metadata/removed_brokers.h"
+#include "walrus/cluster/metadata/snapshot_codec.h"
 #include "walrus/recovery/survivor.h"
 #include "walrus/testing/seed.h"
 
@@ -43,6 +45,20 @@ protected:
         return found;
     }
     testing::SimEnv& disk(NodeId id) { return *members_.node(id).disk; }
+    // Kills the broker, and returns its inventory after `change` has edited the partition in it.
+    Inventory inventory_with(NodeId broker, TopicId id,
+                             const std::function<void(cluster::Topic&)>& change) {
+        members_.kill(broker);
+        auto survivor = Survivor::open(disk(broker), kBroker.front(), nullptr, nullptr);
+        Inventory inventory = survivor.value().take_inventory().value();
+        cluster::ClusterData data = cluster::decode_snapshot(as_bytes(inventory.metadata)).value();
+        change(data.topics.at(id));
+        inventory.metadata = cluster::encode(data);
+        return inventory;
+    }
+    static cluster::Topic partition_in(const std::string& metadata, TopicId id) {
+        return cluster::decode_snapshot(as_bytes(metadata)).value().topics.at(id);
+    }
     Result<Outcome> run(NodeId id, const std::vector<std::string>& files = {}, bool agrees = true) {
         return recover(disk(id), {kBroker, files, [&](const Report& report) {
                                       report_ = report;
@@ -128,6 +144,31 @@ TEST_F(RecoveryTest, ASealedSegmentKeepsThePrefixThatTheSurvivorHas) {
     EXPECT_EQ(make_plan({inventory}).value().report.losses,
               (std::vector<LostRange>{{"t", 0, 1, 2, true}, {"t", 0, 3, 4, false}}));
     EXPECT_EQ(make_plan({inventory, inventory}).error().code, Errc::kInvalidArgument);
+}
+
+TEST_F(RecoveryTest, ADeferredDeletionEndsAtTheLastSurvivingRecord) {
+    ASSERT_TRUE(members_.make_cluster({1, 2, 3}));
+    const TopicId id = fill("t", {1, 2, 3});
+    const auto defer_deletion = [](cluster::Topic& partition) {
+        partition.deferred_trim = Offset{3};
+    };
+    Inventories survivors = {inventory_with(2, id, defer_deletion),
+                             inventory_with(3, id, defer_deletion)};
+    // With a fence quorum, the recovery skips no offsets after the records that it finds.
+    for (Inventory& survivor : survivors) ASSERT_EQ(survivor.replicas.erase({id, 2}), 1U);
+    const Result<Plan> plan = make_plan(survivors);
+    ASSERT_TRUE(plan) << plan.error().message;
+    EXPECT_EQ(partition_in(plan->metadata, id).log_start_offset(), Offset{2});
+}
+
+TEST_F(RecoveryTest, TheProducerStateOfOffloadedSegmentsStaysOnlyIfNoLaterRecordSurvives) {
+    ASSERT_TRUE(members_.make_cluster({1, 2, 3}));
+    const TopicId id = fill("t", {1, 2, 3});
+    Inventory survivor =
+        inventory_with(3, id, [](cluster::Topic& partition) { partition.producer_state = "old"; });
+    EXPECT_EQ(partition_in(make_plan({survivor}).value().metadata, id).producer_state, "");
+    survivor.replicas.clear();
+    EXPECT_EQ(partition_in(make_plan({survivor}).value().metadata, id).producer_state, "old");
 }
 
 TEST_F(RecoveryTest, ItEndsDecommissionsAndExcludesASecondRecovery) {

@@ -161,6 +161,14 @@ TEST_F(UploadedOutputTest, ADecommissionKeepsTheLastReplicaIfItsObjectIsCorrupt)
     EXPECT_THAT(cluster_.committed("t"), ElementsAre("b=1", "a=2"));
 }
 
+TEST_F(UploadedOutputTest, AnUncleanSealDoesNotCountOnACorruptObject) {
+    for (const std::string& key : bucket_.names("objects")) bucket_.objects.at(key)[30] ^= 1;
+    ASSERT_THAT(decommission(), HasSubstr("damaged objects"));
+    const std::string report = seal();
+    EXPECT_THAT(report, HasSubstr("offsets 0 to 2 are lost"));
+    EXPECT_THAT(report, HasSubstr("checkpoints verify"));
+}
+
 TEST_F(UploadedOutputTest, AnUncleanSealAlsoReportsWhatAnInterruptedOneHasGivenUp) {
     EXPECT_THAT(seal(), HasSubstr("was sealed with 0 records; offsets 3 to"));
 }

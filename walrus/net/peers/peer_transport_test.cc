@@ -191,6 +191,23 @@ TEST_F(PeerTransportTest, AProcessThatEndedIsToldOnceEachTime) {
     EXPECT_EQ(notes_with("1 lost").size(), 3U);
 }
 
+TEST_F(PeerTransportTest, ADeadPeerIsReportedAlthoughItsProxyAcceptsConnections) {
+    start(1);
+    RawListener proxy;
+    introduce(1, 2, proxy.address());
+    proxy.accept();
+    EXPECT_EQ(proxy.receive(), PeerFrameKind::kHello);
+    proxy.send(frame_of(PeerFrameKind::kWelcome, ""));
+    wait_for("1 connected 2");
+    proxy.close();
+    // Some of these attempts are for the control connection, which reports no dead peer.
+    for (int attempt = 0; attempt < 20 && notes_with("1 lost 2").empty(); ++attempt) {
+        proxy.accept();
+        proxy.close();
+    }
+    EXPECT_EQ(notes_with("1 lost 2").size(), 1U);
+}
+
 TEST_F(PeerTransportTest, APeerThatIsThereOrNeverWasIsNotLost) {
     start(1);
     start(2);

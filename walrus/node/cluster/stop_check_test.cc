@@ -47,7 +47,7 @@ protected:
         return {.leader = {leader, 100 + leader}, .replicas = std::move(copies)};
     }
     StopCheck check(cluster::NodeId node) {
-        StopCheck check(state_, voters_, node);
+        StopCheck check(state_, voters_, node, disks_);
         while (check.go_on()) {
         }
         return check;
@@ -55,6 +55,7 @@ protected:
 
     cluster::ClusterState state_;
     std::vector<cluster::NodeId> voters_;
+    cluster::DiskReports disks_;
 };
 
 TEST_F(StopCheckTest, UnsealedCompactionOutputIsNoReasonToWait) {
@@ -75,6 +76,30 @@ TEST_F(StopCheckTest, OneOfThreeMayGoAndNoSecondOne) {
     EXPECT_THAT(check(3).reasons(), IsEmpty()) << "it is down already";
     set(3, cluster::NodeState::kLive);
     EXPECT_THAT(check(1).reasons(), IsEmpty());
+}
+
+TEST_F(StopCheckTest, AFullFollowerDoesNotCountTowardsTheAckQuorum) {
+    create("orders");
+    disks_.set(3, {.is_any_low = true, .is_any_full = true, .are_all_full = true});
+    EXPECT_THAT(check(1).reasons(), ElementsAre(HasSubstr("orders")));
+    EXPECT_THAT(check(3).reasons(), IsEmpty());
+}
+
+TEST_F(StopCheckTest, AReplicaThatIsAlreadyMissingIsNoCostOfLosingABroker) {
+    const cluster::Topic partition = *state_.topic(create("orders"));
+    cluster::Segment segment = partition.last();
+    segment.state = cluster::SegmentState::kSealed;
+    segment.bytes = 1'000;
+    segment.replicas.pop_back();
+    for (const cluster::NodeId id : {1U, 2U, 3U, 4U}) disks_.set(id, {});
+    const auto bytes_to_replace_broker_1 = [&] {
+        SpaceCheck space(state_, disks_);
+        space.visit(partition, segment);
+        return space.loss_of(1).needed_bytes;
+    };
+    EXPECT_EQ(bytes_to_replace_broker_1(), 0U);
+    add(4);
+    EXPECT_EQ(bytes_to_replace_broker_1(), 1'000U);
 }
 
 TEST_F(StopCheckTest, ATopicWithOneCopyIsToldAndHoldsNobodyUp) {

@@ -132,9 +132,12 @@ target_link_libraries(walrus_log_contents PRIVATE walrus::wal fmt::fmt)
 set_property(TEST e2e.released_test APPEND PROPERTY
              ENVIRONMENT "WALRUS_LOG_CONTENTS=$<TARGET_FILE:walrus_log_contents>")
 
+set_property(TEST e2e.cluster_operating_test APPEND PROPERTY
+             ENVIRONMENT "WALRUS_REPLICAS=$<TARGET_FILE:walrus-replicas>")
+
 # Everything that the tests with the label e2e run.
 add_custom_target(walrus_e2e_programs)
-add_dependencies(walrus_e2e_programs walrusd walrus-cli walrus_log_contents)
+add_dependencies(walrus_e2e_programs walrusd walrus-cli walrus-replicas walrus_log_contents)
 
 # The manual: its commands print what the pages show, and its generated references are current.
 foreach(pages IN ITEMS Basics Operations Security)

@@ -46,9 +46,9 @@ class KafkaAsSource(unittest.TestCase):
         self.addCleanup(self.kafka.close)
         self.directory = self.enterContext(tempfile.TemporaryDirectory())
 
-    def backup(self, timeout: str) -> subprocess.CompletedProcess:
+    def backup(self, timeout: str, *flags: str) -> subprocess.CompletedProcess:
         return run_cli("--kafka", self.kafka.address, "--admin", f"127.0.0.1:{free_port()}",
-                       "--timeout", timeout, "--quiet", "backup", self.directory)
+                       "--timeout", timeout, "--quiet", *flags, "backup", self.directory)
 
     def assert_fails(self, message: str) -> None:
         done = self.backup("2s")
@@ -72,6 +72,13 @@ class KafkaAsSource(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stderr)
         partition = read_manifest(self.directory)["topics"][0]["partitions"][0]
         self.assertEqual((partition["records"], partition["end_offset"]), (3, 6))
+
+    def test_a_topic_that_is_copied_again_after_a_compaction_counts_only_once(self) -> None:
+        self.kafka.offsets = [0, 1, 2]
+        self.assertEqual(self.backup("60s").returncode, 0)
+        self.kafka.offsets = [2, 4, 5]
+        report = json.loads(self.backup("60s", "-o", "json").stdout)
+        self.assertEqual((report["records"], report["new_records"]), (3, 3))
 
     def test_the_offsets_of_the_empty_group_id_fail_the_backup(self) -> None:
         self.kafka.groups[""] = 1

@@ -4,6 +4,7 @@
 import json
 import os
 import socket
+import subprocess
 import unittest
 import urllib.error
 from unittest import mock
@@ -98,6 +99,22 @@ class LosingNodes(ClusterCase):
         self.nodes[1] = self.start()
         self.assertTrue(self.may_stop(1, 1))
         self.assertEqual(self.page(1, "/v1/may-stop?node=2")[0], 404)
+
+
+class ComparingReplicas(ClusterCase):
+    def test_walrus_replicas_reads_the_smallest_wal_files(self) -> None:
+        for number in (1, 2, 3):
+            self.node(number, "--ring-size-bytes=1MiB", "--log-file-bytes=1MiB")
+        with self.nodes[1].text_client() as client:
+            until("the topic", lambda: client.ask("REGISTER orders") == "OK")
+            self.put(client, "orders", "first")
+        for broker in self.nodes.values():
+            broker.end()
+        stores = [f"{self.data_dir}/node_{number}/cluster/replicas" for number in self.nodes]
+        done = subprocess.run([os.environ["WALRUS_REPLICAS"], *stores], capture_output=True,
+                              text=True, timeout=PATIENCE_S)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertRegex(done.stdout, r"agree segment .* records 1 1 same 1")
 
 
 if __name__ == "__main__":

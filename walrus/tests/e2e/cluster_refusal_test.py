@@ -188,6 +188,15 @@ class UsedDirectory(RefusalTest):
         text = self.cannot_join(78, self.peer_ports[1], number=3)
         self.assertIn("node id 3 was removed; node ids cannot be reused", text)
 
+    def test_a_broker_that_was_removed_while_down_learns_it_after_a_rolling_restart(self) -> None:
+        self.three()
+        self.nodes.pop(3).end()
+        self.assertIn("was removed", self.until_done(1, "/v1/nodes/3/remove"))
+        for number in (1, 2):
+            self.nodes[number].end()
+            self.node(number)
+        self.assertIn("removed from the cluster", self.refused(78, "--node-id=3"))
+
 
 class TooFewNodes(RefusalTest):
     """A node that cannot serve says so in time, and what it said holds."""

@@ -6,14 +6,14 @@ import time
 import unittest
 
 from lib.identity_provider import CLIENT_ID, CLIENT_SECRET, IdentityProvider
-from lib.kafka_wire import Wire
-from lib.oauth_client import authenticate, is_served, send_token
+from lib.kafka_wire import Wire, text
+from lib.oauth_client import SASL_HANDSHAKE, authenticate, is_served, send_token
 from lib.one_and_three import SMALL
 from lib.server_case import ServerCase
 from lib.waiting import PATIENCE_S, until
 from lib.walrusd_process import run_walrusd
 
-TOPIC_AUTHORIZATION_FAILED = 29
+TOPIC_AUTHORIZATION_FAILED, ILLEGAL_SASL_STATE = 29, 34
 
 
 class OAuth(ServerCase):
@@ -46,6 +46,22 @@ class OAuth(ServerCase):
         done = run_walrusd(f"--data-dir={self.data_dir}", "--check-config", *self.flags)
         self.assertNotEqual(done.returncode, 0)
         self.assertIn("sasl_oauthbearer_allow_plaintext", done.stderr)
+
+    def test_the_token_for_fetching_keys_cannot_go_to_several_issuers(self):
+        flags = (f"--data-dir={self.data_dir}", "--check-config", *self.flags,
+                 "--sasl-oauthbearer-allow-plaintext",
+                 f"--sasl-oauthbearer-jwks-endpoint-token-file={self.write('token', 'secret')}")
+        self.assertEqual(run_walrusd(*flags).returncode, 0)
+        done = run_walrusd(*flags, f"--sasl-oauthbearer-expected-issuer={self.provider.issuer}/2")
+        self.assertNotEqual(done.returncode, 0)
+        self.assertIn("every issuer would receive the token", done.stderr)
+
+    def test_a_connection_cannot_try_another_token_after_a_rejection(self):
+        self.serve()
+        with Wire(self.server.kafka) as client:
+            self.assertIn(b"invalid_token", send_token(client, self.provider.token(aud="other")))
+            response = client.ask(SASL_HANDSHAKE, 1, text("OAUTHBEARER"))
+        self.assertEqual(int.from_bytes(response[:2], "big"), ILLEGAL_SASL_STATE)
 
     def test_a_rejection_logs_the_check_and_not_the_token(self):
         self.serve()

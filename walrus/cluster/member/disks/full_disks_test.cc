@@ -91,6 +91,22 @@ TEST_F(FullDisksTest, TheMetadataLogStaysWithinTheReserve) {
     }
 }
 
+TEST_F(FullDisksTest, AFullMetadataLogIsRetriedWithoutSpinning) {
+    ASSERT_TRUE(members_.make_cluster({1}));
+    testing::SimEnv& disk = *members_.node(1).disk;
+    disk.set_capacity(disk.used_bytes());
+    for (bool is_applied = true; is_applied;) {
+        // The limit of operations ends a broker that spins, which would otherwise stop the clock.
+        disk.cut_after(disk.operation_count() + 20'000);
+        const auto result =
+            members_.propose(1, cluster::SetNotes{{{"note", std::string(8'000, 'n')}}});
+        is_applied = result && result->applied();
+    }
+    ASSERT_FALSE(disk.dead());
+    disk.set_capacity(2 * disk.used_bytes());
+    EXPECT_TRUE(members_.propose(1, cluster::SetNotes{{{"note", "short"}}}));
+}
+
 // A quota can end the space without warning, so this broker does not measure its disk.
 TEST_F(FullDisksTest, ARemovalOvertakesTheWritesThatWaitForSpace) {
     members_.node(1).disk->set_capacity(kDiskBytes + (512 << 10));
