@@ -133,7 +133,10 @@ Result<KafkaLink> KafkaNodes::connect(std::int32_t id) const {
 }
 
 Result<KafkaLink*> KafkaNodes::controller() {
-    return metadata_.controller_id < 0 ? any() : node(metadata_.controller_id);
+    if (metadata_.controller_id < 0) return any();
+    // Without a majority, Metadata names a dead broker.  A live one waits for the controller.
+    Result<KafkaLink*> link = node(metadata_.controller_id);
+    return link || follows_controller_ ? std::move(link) : any();
 }
 
 Result<KafkaLink*> KafkaNodes::coordinator(std::string_view group) {

@@ -68,15 +68,19 @@ MetadataDescription::Topic describe_topic(const Context& context, const std::str
 
 // Clients send administrative requests to the broker that Metadata names as the controller, and
 // kafkajs gives up if that broker is not listed.  Every broker executes those requests, so another
-// live one is named during an election.  A broker names itself only if it is the controller,
-// because backups rely on that to read a current list of topics.
+// one is named while there is no controller, and a live one if possible.  librdkafka retries a dead
+// broker, but after -1 it waits for its whole timeout.  A broker names itself only if it is the
+// controller, because backups rely on that to read a current list of topics.
 broker::BrokerId controller_for_clients(const broker::ClusterDescription& cluster) {
     if (std::ranges::count(cluster.brokers, cluster.controller, &broker::BrokerAddress::id) > 0)
         return cluster.controller;
-    const auto other = std::ranges::find_if(cluster.brokers, [&](const auto& each) {
-        return each.id != cluster.self && !each.is_fenced;
-    });
-    return other == cluster.brokers.end() ? cluster.controller : other->id;
+    broker::BrokerId named = cluster.controller;
+    for (const broker::BrokerAddress& other : cluster.brokers) {
+        if (other.id == cluster.self) continue;
+        if (!other.is_fenced) return other.id;
+        named = other.id;
+    }
+    return named;
 }
 
 void describe_cluster(const Context& context, MetadataDescription& response) {
