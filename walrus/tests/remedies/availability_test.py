@@ -50,8 +50,12 @@ class Outages(SharedClusterCase):
         advice = self.expect_alert("WalrusNoController")
         self.assertRegex(self.follow(advice, "walrus-cli cluster nodes"), r"(?m)^ *3 +\w+ +\w+ +no")
         self.expect_finding("^admin: .*not ready")
-        self.assertRegex(self.cluster[1].try_run("walrus-cli cluster status").stdout,
-                         "controller +-")
+        status = self.cluster[1].try_run("walrus-cli cluster status")
+        self.assertRegex(status.stdout, "controller +-")
+        self.assertIn("counts may be out of date", status.stderr)
+        # Metadata names a dead broker as the controller, but the request waits at the live one.
+        self.assertIn("timed out",
+                      self.cluster[1].try_run("walrus-cli --timeout 2s quotas list").stderr)
         self.cluster[1].kill()
         self.expect_alert("WalrusClusterDown")
         self.cluster[1].start(wait=False)

@@ -56,6 +56,10 @@ ExitCode print_list(const Context& context, const Json& list,
 ExitCode status(const Context& context) {
     const auto cluster = ask_admin(context, "/v1/cluster");
     if (!cluster) return context.fail(cluster.error());
+    if (cluster->value("controller", Json()).is_null())
+        context.warn(
+            "this broker knows no controller, so its counts may be out of date; if that lasts, "
+            "run `walrus-cli doctor` to find the brokers that are down");
     if (context.json()) {
         print_json(context, *cluster);
         return context.finish();
