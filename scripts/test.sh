@@ -44,5 +44,6 @@ for folder in "${folders[@]}"; do
 done
 cmake --build "build/$preset" --target "${programs[@]}"
 for program in "${programs[@]}"; do
-    "build/$preset/$program" "$@"
+    # As under CTest, the files that tests write stay in the build directory.
+    (cd "build/$preset/${program%/*}" && "./${program##*/}" "$@")
 done
