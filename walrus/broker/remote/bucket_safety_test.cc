@@ -1,4 +1,6 @@
 // Operations beside checkpoints, restores and offloads that must not cost records.
+#include "walrus/broker/core.h"
+#include "walrus/broker/partition/reader.h"
 #include "walrus/broker/testing/test_remote.h"
 
 namespace walrus::broker {
@@ -165,6 +167,25 @@ TEST_F(BucketSafety, ACorruptObjectIsUploadedAgainBeforeItsSegmentsAreDeleted) {
         world.configure(1, "t", {{"remote.storage.enable", "true"}, {"local.retention.ms", "0"}}));
     ASSERT_TRUE(running.await_offload("t", 20));
     EXPECT_EQ(running.committed("t"), written);
+}
+
+// A consumer skips records after kOutOfRange, so only a deleted offset may get that error.
+TEST_F(BucketSafety, AnOffsetThatNeitherAReplicaNorTheBucketServesIsRetriableUnlessItIsDeleted) {
+    running.make("t", {{"walrus.segment.records", "2"}});
+    running.fill("t", 5);
+    ASSERT_TRUE(running.purge("t", 4));
+    ASSERT_TRUE(world.run_until([&] { return running.topic("t").first().base.value > 0; }));
+    const auto reader = std::make_shared<int>();
+    const auto error_at = [&](std::uint64_t offset) {
+        std::optional<Result<Batches>> result;
+        read_for_consumer(storage_of(running).core(),
+                          {running.topic("t").id, Offset{offset}, 1'000, reader},
+                          [&](Result<Batches> batches) { result = std::move(batches); });
+        world.run_until([&] { return result.has_value(); });
+        return result.value().error().code;
+    };
+    EXPECT_EQ(error_at(0), Errc::kOutOfRange);
+    EXPECT_EQ(error_at(5), Errc::kBusy);
 }
 
 TEST_F(BucketSafety, ARestoreDoesNotFenceAClusterThatResponds) {

@@ -128,6 +128,28 @@ TEST_F(JoinTest, APeersNewAddressIsLearned) {
     EXPECT_TRUE(members_.wait_for_live(3));
 }
 
+TEST_F(JoinTest, AJoinerIgnoresTheFormerAddressOfTheControllerInTheLog) {
+    start_first();
+    // The joiner applies the former address long before it receives the current one.
+    for (int i = 0; i < 600; ++i)
+        ASSERT_TRUE(members_.propose(1, cluster::SetNotes{{{"note", std::string(4'000, 'n')}}}));
+    members_.kill(1);
+    members_.node(1).options.peer_address = "elsewhere";
+    ASSERT_TRUE(members_.start(1));
+    ASSERT_TRUE(members_.wait_for_live(1));
+    members_.network().set_delay_ms(20);
+    ASSERT_TRUE(members_.join(2, "elsewhere"));
+    ASSERT_TRUE(members_.start(2));
+    EXPECT_TRUE(members_.run_until([&] {
+        const cluster::Node* const controller = members_[2].state().node(1);
+        return controller != nullptr && controller->peer_address == TestMembers::address_of(1);
+    })) << "the joiner did not replay the former address";
+    // This network corrects an address with every frame, so only the member file shows a mistake.
+    members_.run_for(10);
+    EXPECT_EQ(read_member_file(*members_.node(2).disk, "member").value()->peers.at(1), "elsewhere");
+    EXPECT_TRUE(members_.wait_for_live(2));
+}
+
 TEST_F(JoinTest, AJoinThatWasCutOffGoesOn) {
     start_first();
     for (std::uint64_t n = 1;; ++n) {
