@@ -1,6 +1,7 @@
 // Brokers whose disks fill up.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <vector>
@@ -41,6 +42,7 @@ protected:
     }
 
     const std::string record_ = std::string(100'000, 'x');
+    bool is_stalled_ = false;
     TestMembers members_{testing::test_seed()};
 };
 
@@ -89,6 +91,31 @@ TEST_F(FullDisksTest, TheMetadataLogStaysWithinTheReserve) {
         const auto result = members_.propose(1, cluster::SetNotes{{{"note", text}}});
         ASSERT_TRUE(result && result->applied()) << written;
     }
+}
+
+// The log counts as stalled until the next tick, and no snapshot begins in that time.
+TEST_F(FullDisksTest, ABurstAfterAStallOfTheMetadataLogWaitsForASnapshot) {
+    limit_disk(1);
+    members_.node(1).options.may_flush = [this](const auto&) { return !is_stalled_; };
+    ASSERT_TRUE(members_.make_cluster({1}));
+    fill(members_.create_topic(1, "large", single_config()));
+    const cluster::SetNotes command{{{"note", std::string(8'000, 'n')}}};
+    const auto longest_log_of_a_burst = [&] {
+        std::uint64_t entries = 0;
+        for (int i = 0; i < 400; ++i) {
+            EXPECT_TRUE(members_.propose(1, command));
+            entries = std::max(entries, members_[1].metadata_facts().log_entries);
+        }
+        return entries;
+    };
+    const std::uint64_t usual = longest_log_of_a_burst();
+    ASSERT_LT(usual, 100U);
+
+    is_stalled_ = true;
+    members_[1].propose(command, [](const auto&) {});
+    members_.run_for(2'000);
+    is_stalled_ = false;
+    EXPECT_LT(longest_log_of_a_burst(), 3 * usual);
 }
 
 TEST_F(FullDisksTest, AFullMetadataLogIsRetriedWithoutSpinning) {

@@ -44,8 +44,10 @@ Status SnapshotTaker::work(const cluster::ClusterData& data, bool is_sending) {
     return {};
 }
 
-bool SnapshotTaker::admit_proposals() {
-    if (!parts_.store.is_low_on_space() || (!attempt_ && ticks_ > retry_tick_)) return true;
+bool SnapshotTaker::admit_proposals(bool is_sending) {
+    if (!parts_.store.is_low_on_space()) return true;
+    // A due snapshot may not have begun, because work() is skipped while the log counts as stalled.
+    if (!attempt_ && ticks_ > retry_tick_ && !is_due(is_sending)) return true;
     if (log_bytes_ < 2 * long_log_bytes(parts_.store) + parts_.store.snapshot().size_bytes / 2)
         return true;
     if (ticks_ < next_admission_tick_) return false;

@@ -30,7 +30,7 @@ public:
     Status work(const cluster::ClusterData& data, bool is_sending);
     // Returns false while new proposals must wait for a snapshot, because the log would outgrow a
     // nearly full disk.  It still returns true about once a second, so that deletions get through.
-    bool admit_proposals();
+    bool admit_proposals(bool is_sending);
 
     std::uint64_t snapshots_taken() const { return snapshots_taken_; }
 
