@@ -15,6 +15,9 @@ Disaster::Disaster(BrokerCluster& cluster) : cluster_(cluster) {
     const bool restores = cluster.bucket() != nullptr && (!can_recover || context.one_in(2));
     if (!restores && !can_recover) return;
     wait(1'000);  // The slowest follower receives the last records.
+    // A broker refills a replaced disk in periodic passes, and the cluster counts as healthy before
+    // the first one.  The survivor of a recovery must have all of its records again.
+    if (!restores) wait(5'000);
     BrokerHost* host = restores ? nullptr : context.pick(members);
     for (BrokerHost* const each : members)
         each == host ? each->crash(testing::CrashKind::kPower) : each->retire();
