@@ -36,8 +36,9 @@ inline constexpr ClusterVersion kClusterVersion5 = 5;
 inline constexpr ClusterVersion kClusterVersion6 = 6;
 inline constexpr ClusterVersion kClusterVersion7 = 7;
 inline constexpr ClusterVersion kClusterVersion8 = 8;
+inline constexpr ClusterVersion kClusterVersion9 = 9;
 // The highest version that this build supports.
-inline constexpr ClusterVersion kMaxClusterVersion = kClusterVersion8;
+inline constexpr ClusterVersion kMaxClusterVersion = kClusterVersion9;
 
 // The content of the metadata entry "cluster/version".
 struct VersionState {
