@@ -281,7 +281,9 @@ void SegmentChecker::check_sealed(const cluster::SegmentKey& key, const cluster:
     if (segment.lost_records == 0 && segment.replicas.size() < std::min(segment.ack_quorum, 2U))
         return fail("I7: " + name(key) + " was acknowledged by several disks and is left to one");
     for (const cluster::ReplicaId& copy : segment.replicas) {
-        if (lost_.contains(copy.node) || state_of(copy, key).length >= content.length) continue;
+        if (copy.is_incomplete() || lost_.contains(copy.node) ||
+            state_of(copy, key).length >= content.length)
+            continue;
         return fail("I7: node " + std::to_string(copy.node) + " is named as a holder of " +
                     name(key) + " and has " + std::to_string(state_of(copy, key).length) + " of " +
                     std::to_string(content.length));

@@ -37,7 +37,7 @@ Assignment ClusterPartitionView::assignment() const {
             // The empty last segment of an output may wait for lost brokers indefinitely.
             if (part->is_companion() && segment.state == cluster::SegmentState::kSealing) continue;
             for (const cluster::NodeId node : assigned)
-                if (!segment.has_replica(node)) adding.insert(node);
+                if (!segment.has_complete_replica(node)) adding.insert(node);
             for (const cluster::ReplicaId& stray : cluster::stray_copies(found->config, segment))
                 removing.insert(stray.node);
         }

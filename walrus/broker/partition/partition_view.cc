@@ -32,7 +32,8 @@ SegmentInfo segment_info(const cluster::Segment& segment) {
     info.state = state_name(segment.state);
     info.leader = broker_id(segment.leader.node);
     for (const cluster::ReplicaId& replica : segment.replicas)
-        info.replicas.push_back(broker_id(replica.node));
+        if (segment.has_complete_replica(replica.node))
+            info.replicas.push_back(broker_id(replica.node));
     info.base_offset = segment.base;
     info.records = segment.length;
     info.lost_records = segment.lost_records;

@@ -198,6 +198,9 @@ void read_batches(Core& core, Reading reading, member::ReadCallback done) {
             journey->holders.push_back(replica.node);
     }
     if (is_here) journey->holders.push_back(core.self());
+    // The list is tried from its end.  An incomplete replica may have a record that no other has.
+    std::ranges::stable_partition(
+        journey->holders, [&](cluster::NodeId id) { return !segment->has_complete_replica(id); });
     try_next(journey);
 }
 

@@ -41,7 +41,9 @@ bool is_in_sync(const Core& core, const cluster::Topic& partition, const Segment
                 cluster::NodeId id) {
     const cluster::ReplicaId* const replica = partition.last().replica(id);
     if (replica == nullptr || !cluster::is_live_copy(core.state().data(), *replica)) return false;
-    if (core.member->is_lagging(partition.last().leader.node, id)) return false;
+    if (!partition.last().has_complete_replica(id) ||
+        core.member->is_lagging(partition.last().leader.node, id))
+        return false;
     const cluster::Topic* const output = core.topic(partition.compacted.companion);
     return is_reported_alive(core, id) &&
            !is_catching_up(core, segments, partition.config.replication_factor, id) &&
@@ -51,7 +53,8 @@ bool is_in_sync(const Core& core, const cluster::Topic& partition, const Segment
 
 bool stores_sealed_segments(const SegmentSummary& segments, cluster::NodeId id) {
     return std::ranges::all_of(segments.replica_sets, [&](const auto& replicas) {
-        return std::ranges::count(replicas, id, &cluster::ReplicaId::node) > 0;
+        const auto own = std::ranges::find(replicas, id, &cluster::ReplicaId::node);
+        return own != replicas.end() && !own->is_incomplete();
     });
 }
 

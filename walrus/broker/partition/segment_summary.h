@@ -28,7 +28,7 @@ inline SegmentSummary summarize_segments(const cluster::Topic& partition,
                            .may_be_pinned = cluster::is_pinned(partition.config)};
     for (const auto& [number, segment] : partition.segments) {
         summary.size_bytes += segment.bytes;
-        if (segment.has_replica(self)) summary.stored_bytes += segment.bytes;
+        if (segment.has_complete_replica(self)) summary.stored_bytes += segment.bytes;
         const auto is_same = [&replicas = segment.replicas](const auto& known) {
             return std::ranges::is_permutation(known, replicas);
         };

@@ -523,6 +523,25 @@ void ClusterMember::Impl::register_self() {
     if (file_.cluster_version > cluster::kClusterVersion1 &&
         cluster::version_state(state_.data()).entry_version == 0)
         return set_first_version();
+    if (options_.is_new || file_.cluster_version < cluster::kClusterVersion9)
+        return propose_registration();
+    register_after_audit();
+}
+
+void ClusterMember::Impl::register_after_audit() {
+    registering_ = true;
+    raft_->read_barrier([this](const Status& status) {
+        registering_ = status && running();
+        if (!registering_) return;
+        shards_->check_replicas_recorded([this](bool are_recorded) {
+            registering_ = false;
+            if (are_recorded && running()) propose_registration();
+            (*wake_)();
+        });
+    });
+}
+
+void ClusterMember::Impl::propose_registration() {
     const cluster::Node* known = state_.node(options_.id);
     registering_ = true;
     proposals_->add(

@@ -81,6 +81,9 @@ private:
     void lost(net::PeerId peer);
     void claimed(const net::PeerClaim& claim);
     void register_self();
+    // Registers once the current metadata counts no replica that this broker lacks.
+    void register_after_audit();
+    void propose_registration();
     // Stores this broker's rack if the metadata has another one.
     void announce_rack();
     // Gives a new cluster the version that its first broker was created with, then registers.

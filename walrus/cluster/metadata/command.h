@@ -144,6 +144,8 @@ struct OpenSegment {
 };
 
 // Repair of a sealed segment: `add` was verified against length and chain; `remove` goes after.
+// From cluster version 9, adding a listed replica records whether it is incomplete (kNoDisk) or
+// complete.  That also works on an unsealed segment, where it sets Segment::failed_replicas.
 struct ChangeReplicas {
     SegmentKey key = {};
     Index expect_version = 0;

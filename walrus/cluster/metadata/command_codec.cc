@@ -41,7 +41,7 @@ std::string encode(const CommandResult& result) {
 }
 
 Result<Command> decode_command(Bytes bytes) {
-    return wire::decode<Command>(1, kBackupCommandVersion, bytes, "command");
+    return wire::decode<Command>(1, kCommandVersion9, bytes, "command");
 }
 
 CommandId peek_command_id(Bytes bytes) {

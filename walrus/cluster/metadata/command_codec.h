@@ -21,6 +21,8 @@ inline constexpr std::uint8_t kConditionalCommandVersion = 5;
 // Only a command that needs cluster version 8 is written in this version.  Commands share fields
 // with snapshots, so the versions 6 and 7 are skipped.
 inline constexpr std::uint8_t kBackupCommandVersion = 8;
+// Only a command with a field that needs cluster version 9 is written in this version.
+inline constexpr std::uint8_t kCommandVersion9 = 9;
 inline constexpr std::uint8_t kResultVersion = 1;
 
 std::string encode(const Command& command);

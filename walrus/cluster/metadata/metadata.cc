@@ -44,6 +44,12 @@ const ReplicaId* Segment::replica(NodeId node) const {
     return found == replicas.end() ? nullptr : &*found;
 }
 
+bool Segment::has_complete_replica(NodeId node) const {
+    const ReplicaId* const found = replica(node);
+    return found != nullptr && !found->is_incomplete() &&
+           (failed_replicas >> (found - replicas.data()) & 1) == 0;
+}
+
 bool Segment::has_replica(NodeId node) const {
     return replica(node) != nullptr;
 }

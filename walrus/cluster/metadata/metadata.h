@@ -88,7 +88,7 @@ const char* fault_of(const TopicConfig& config);
 enum class SegmentState : std::uint8_t {
     kOpen,     // `leader` may append.
     kSealing,  // Nobody may append; a coordinator finds the length.
-    kSealed,   // Length, bytes and chain are final; `replicas` hold all of it.
+    kSealed,   // Length, bytes and chain are final; the complete replicas hold all of it.
 };
 constexpr SegmentState last_of(SegmentState) {
     return SegmentState::kSealed;
@@ -113,6 +113,10 @@ struct Segment {
     Index version = 0;  // Index of the last command that changed it.
     // Kafka's: rises when another incarnation leads the topic.
     std::uint32_t leader_epoch = 0;
+    // Bit i is set if replicas[i] of an unsealed segment has lost records.  Only reports use this,
+    // because the segment protocol asks the replicas themselves.  It is 0 once the segment is
+    // sealed.
+    std::uint16_t failed_replicas = 0;
 
     // F: so many fenced replicas prove that nobody can reach the ack quorum any more.
     std::uint32_t fence_quorum() const {
@@ -120,7 +124,10 @@ struct Segment {
     }
     // First offset of the next segment; sealed segments only.
     Offset end() const { return base + length + lost_records; }
+    // Returns true if the segment lists a replica on the broker, even an incomplete one.
     bool has_replica(NodeId node) const;
+    // Returns true if the broker has a replica that is not recorded as incomplete or failed.
+    bool has_complete_replica(NodeId node) const;
     const ReplicaId* replica(NodeId node) const;
 
     bool operator==(const Segment&) const = default;

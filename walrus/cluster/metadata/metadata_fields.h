@@ -64,6 +64,7 @@ void fields(Io& io, Like<Io, Segment>& v) {
     } else if constexpr (Io::kReading) {
         v.leader_epoch = static_cast<std::uint32_t>(v.number);
     }
+    if (io.version() >= 9) io(v.failed_replicas);
 }
 template <class Io>
 void fields(Io& io, Like<Io, CommitNote>& v) {

@@ -43,6 +43,7 @@ enum class Mutant : std::uint8_t {
     kSnapshotForgets,           // A restored state does not know which commands it has seen.
     kSickCountsAsHealthy,       // [progress] A hung broker counts as healthy and receives leaders.
     kResendsOnTimeout,          // [progress] A leader resends batches that are merely queued.
+    kIncompleteReplicaCounts,   // [reports] An empty or corrupt replica is never recorded.
     kCount,
 };
 

@@ -212,10 +212,11 @@ std::optional<ReplicaId> place_copy(const ClusterData& data, const Segment& segm
                data.nodes.at(replica.node).state != NodeState::kLive;
     });
     for (const NodeId id : asked) staying.push_back({.node = id});
+    // A broker with an incomplete replica refills it anyway, and may lack only its end.
     const auto cost = [&](const Node* node) {
-        return std::tuple(replicas_in_rack_of(data, staying, node->id),
-                          home != nullptr && !home->has_replica(node->id),
-                          load_of(loads, node->id).copies);
+        return std::tuple(
+            !segment.has_replica(node->id), replicas_in_rack_of(data, staying, node->id),
+            home != nullptr && !home->has_replica(node->id), load_of(loads, node->id).copies);
     };
     const Node* best = nullptr;
     for (const Node* node : live_nodes(data)) {
@@ -281,7 +282,7 @@ std::vector<NodeId> awaited_nodes(const ClusterData& data, const TopicConfig& co
     for (const NodeId id : reassignment.is_running() ? reassignment.target : config.assigned) {
         const auto node = data.nodes.find(id);
         const bool is_live = node != data.nodes.end() && node->second.state == NodeState::kLive;
-        if (is_live && !segment.has_replica(id)) awaited.push_back(id);
+        if (is_live && !segment.has_complete_replica(id)) awaited.push_back(id);
     }
     return awaited;
 }

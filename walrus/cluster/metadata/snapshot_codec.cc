@@ -47,6 +47,7 @@ namespace {
 // Returns the format version in which both encoders write `data`.
 std::uint8_t version_to_write(const ClusterData& data) {
     const ClusterVersion version = version_state(data).current;
+    if (version >= kClusterVersion9) return kSnapshotVersion9;
     if (version >= kClusterVersion8) return kBackupSnapshotVersion;
     if (version >= kClusterVersion7) return kTopicSnapshotVersion;
     if (version >= kClusterVersion6) return kRemoteSnapshotVersion;
@@ -55,7 +56,7 @@ std::uint8_t version_to_write(const ClusterData& data) {
 
 Result<ClusterData> decode_stored_fields(const SnapshotSource& source) {
     StreamDecoder io(source);
-    if (io.version() < 1 || io.version() > kBackupSnapshotVersion) io.fail();
+    if (io.version() < 1 || io.version() > kSnapshotVersion9) io.fail();
     ClusterData data;
     fields(io, data);
     if (io.finish()) return data;

@@ -23,6 +23,8 @@ inline constexpr std::uint8_t kRemoteSnapshotVersion = 6;
 inline constexpr std::uint8_t kTopicSnapshotVersion = 7;
 // This version is written from cluster version 8 on.
 inline constexpr std::uint8_t kBackupSnapshotVersion = 8;
+// This version is written from cluster version 9 on.
+inline constexpr std::uint8_t kSnapshotVersion9 = 9;
 
 std::string encode(const ClusterData& data);
 // kCorruption: not a snapshot of a known version, or a state that no commands lead to.

@@ -21,6 +21,7 @@ using SegmentNumber = std::uint64_t;  // 1-based, and never reused in its partit
 using Index = std::uint64_t;          // Of the metadata log; 0 is before the first command.
 
 inline constexpr NodeId kNobody = 0;
+inline constexpr DiskId kNoDisk = 0;
 
 // Reign of one segment leader or seal coordinator: the index of the command that began it, so no
 // two reigns share one.
@@ -60,6 +61,10 @@ struct LeaderId {
 struct ReplicaId {
     NodeId node = kNobody;
     DiskId disk = 0;
+
+    // Returns true for the entry of a sealed segment's replica that is empty, short or corrupt.  It
+    // matches no broker's disk, so it never counts.  Its broker keeps whatever it still has.
+    bool is_incomplete() const { return disk == kNoDisk; }
 
     auto operator<=>(const ReplicaId&) const = default;
 };

@@ -5,7 +5,7 @@ set(cluster_segments_sources
   balancing/disk_balancer.cc balancing/follower_balancer.cc
   node_repair.cc repair_planner.cc repair/copy_schedule.cc repair/missing_replicas.cc
   repair/rate_meter.cc repair/receiver.cc repair/retention_planner.cc repair/sender.cc
-  repair/throttle.cc
+  repair/replica_audit.cc repair/throttle.cc
 
   health/cluster_health.cc
   absent_followers.cc sealing/failovers.cc leader_catch_up.cc partition_window.cc
@@ -26,7 +26,7 @@ walrus_room(cluster_segments
           balancing/topic_spread.h send_window.h
           repair_planner.h repair/copy_schedule.h repair/missing_replicas.h repair/options.h
           repair/rate_meter.h repair/receiver.h repair/retention_planner.h repair/sender.h
-          repair/throttle.h retention.h
+          repair/replica_audit.h repair/throttle.h retention.h
   SOURCES ${cluster_segments_sources}
   DEPS    walrus::base walrus::cluster_metadata walrus::records
   TESTS   catch_up_test.cc sealing/failovers_test.cc retired_replicas_test.cc health/health_test.cc

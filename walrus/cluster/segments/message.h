@@ -170,6 +170,18 @@ struct CopyRequest {
     bool operator==(const CopyRequest&) const = default;
 };
 
+// The controller asks a broker to read all of its replica of a sealed segment, and then to propose
+// the removal of the others.  The request is void if a version has changed.  It needs cluster
+// version 9.
+struct ProofRequest {
+    SegmentKey key = {};
+    Index segment_version = 0;
+    Index topic_version = 0;
+    std::vector<ReplicaId> remove = {};
+
+    bool operator==(const ProofRequest&) const = default;
+};
+
 // The controller asks a leader to let another node lead the next segment, from now on.
 struct HandOver {
     SegmentKey key = {};
@@ -220,10 +232,11 @@ struct HealthHeartbeat {
     bool operator==(const HealthHeartbeat&) const = default;
 };
 
-using MessageBody = std::variant<AppendRequest, AppendReply, FenceRequest, FenceReply, ReadRequest,
-                                 ReadReply, ConfirmRequest, ConfirmReply, ProducersRequest,
-                                 ProducersReply, NodeHeartbeat, CopyRequest, HandOver,
-                                 LaggingFollowers, MoveFollower, HealthHeartbeat, DiskReport>;
+using MessageBody =
+    std::variant<AppendRequest, AppendReply, FenceRequest, FenceReply, ReadRequest, ReadReply,
+                 ConfirmRequest, ConfirmReply, ProducersRequest, ProducersReply, NodeHeartbeat,
+                 CopyRequest, HandOver, LaggingFollowers, MoveFollower, HealthHeartbeat, DiskReport,
+                 ProofRequest>;
 
 struct Message {
     NodeId from = kNobody;

@@ -76,6 +76,10 @@ void fields(Io& io, Like<Io, MoveFollower>& v) {
     io(v.key, v.from, v.to);
 }
 template <class Io>
+void fields(Io& io, Like<Io, ProofRequest>& v) {
+    io(v.key, v.segment_version, v.topic_version, v.remove);
+}
+template <class Io>
 void fields(Io& io, Like<Io, LaggingFollowers>& v) {
     io(v.followers);
 }

@@ -18,6 +18,7 @@ void SegmentNode::found_damaged(const SegmentKey& key) {
     if (found == nullptr) return;
     found->found_damaged();
     damaged_.insert(key);
+    if (const Segment* const segment = state_.segment(key)) audit_.check(key, *segment, out_);
 }
 
 std::size_t SegmentNode::damaged_copies() const {
@@ -104,8 +105,8 @@ void SegmentNode::give_up_copy(const SegmentKey& key, const Segment& segment) {
         remove_copy(key);
         return copies_.request(key, out_);
     }
-    out_.proposals.emplace_back(
-        ChangeReplicas{.key = key, .expect_version = segment.version, .remove = {self_}});
+    out_.proposals.emplace_back(ChangeReplicas{
+        .key = key, .expect_version = segment.version, .remove = {*segment.replica(self_.node)}});
 }
 
 bool SegmentNode::can_spare(const Segment& segment) const {
@@ -133,8 +134,8 @@ bool SegmentNode::must_rebuild_in_place(TopicId id, const Segment& segment) cons
 
 // Of the same node until it has it: nothing is counted as placed.
 void SegmentNode::ask_for_another(const SegmentKey& key, const Segment& segment) {
-    const auto target =
-        place_copy(state_.data(), segment, loads_.at(ticks_, state_.data()), {}, nullptr, disks());
+    const auto target = place_copy(state_.data(), segment, loads_.at(ticks_, state_.data()),
+                                   {self_.node}, nullptr, disks());
     if (target) send(target->node, CopyRequest{key});
 }
 

@@ -89,7 +89,33 @@ void SegmentNode::finish_repair_read(const DiskReadDone& done) {
     start_repair_reads();
 }
 
-// --- replicas that the metadata counts, but that are incomplete ---
+// --- replicas that the metadata lists, but that are incomplete ---
+
+ReplicaAudit::Host SegmentNode::audit_host() {
+    return {.self = self_,
+            .boot = options_.boot,
+            .lacks_records = [this](const SegmentKey& key, const Segment& segment) {
+                return lacks_records(key, segment);
+            }};
+}
+
+bool SegmentNode::lacks_records(const SegmentKey& key, const Segment& segment) const {
+    const Replica* const own = replica(key);
+    if (own != nullptr && (own->damaged() || own->corrupt())) return true;
+    if (segment.state == SegmentState::kSealed)
+        return own != nullptr ? own->durable_length() < segment.length : !holds_complete(key);
+    const bool is_weak = segment.durability != Durability::kDisk;
+    if (own != nullptr) return own->failed() || (is_weak && own->lossy());
+    return is_lost(key) || (is_weak && options_.lost_power);
+}
+
+bool SegmentNode::has_recorded_incomplete_replicas() const {
+    return !sweep_next_ && audit_.has_recorded_all();
+}
+
+void SegmentNode::handle(NodeId, const ProofRequest& body) {
+    audit_.on(body, out_);
+}
 
 bool SegmentNode::is_incomplete(const SegmentKey& key, const Replica& copy) const {
     if (copy.complete() || copy.failed()) return false;
@@ -104,6 +130,7 @@ void SegmentNode::find_incomplete_copies() {
     for (std::size_t i = 0; i < kReplicasPerTick && at != replicas_.end(); ++i, ++at) {
         auto& [key, replica] = *at;
         if (is_incomplete(key, replica)) incomplete_.insert(key);
+        if (const Segment* const listed = state_.segment(key)) audit_.check(key, *listed, out_);
         // A lossy replica counts for no fence, so the next failover would lack its quorum.
         const Segment* const weak = replica.lossy() ? state_.segment(key) : nullptr;
         if (weak != nullptr && weak->state == SegmentState::kOpen &&
@@ -162,6 +189,7 @@ void SegmentNode::tick_copies() {
     }
     find_incomplete_copies();
     heal_copies();
+    audit_.tick(out_);
     copies_.tick(out_, repair_shares_.receiving);
     sender_.tick(repair_shares_.sending);
     start_repair_reads();

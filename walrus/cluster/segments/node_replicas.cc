@@ -31,6 +31,11 @@ Replica* SegmentNode::find_replica(const SegmentKey& key) {
 
 void SegmentNode::update_copy(TopicId topic, const Segment& segment) {
     const SegmentKey key{topic, segment.number};
+    update_replica(key, segment);
+    if (owns(topic)) audit_.check(key, segment, out_);
+}
+
+void SegmentNode::update_replica(const SegmentKey& key, const Segment& segment) {
     const bool was_lost = is_lost(key);
     if (const RetiredReplicas::Entry* retired = was_lost ? nullptr : retired_.find(key)) {
         // While a restarted broker applies old metadata again, the segment is not sealed yet.
@@ -130,7 +135,8 @@ bool SegmentNode::is_unwanted(const SegmentKey& key) const {
     const Replica* own = replica(key);
     const bool is_sound = own != nullptr && own->end().length > 0 && !own->damaged() &&
                           !own->corrupt() && !own->failed() && !own->lossy();
-    return !is_sound || segment->replicas.size() >= topic->config.replication_factor;
+    const auto complete = std::ranges::count(segment->replicas, false, &ReplicaId::is_incomplete);
+    return !is_sound || complete >= topic->config.replication_factor;
 }
 
 void SegmentNode::write_removal(const SegmentKey& key, std::uint64_t last_ticket) {

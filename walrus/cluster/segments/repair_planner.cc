@@ -232,7 +232,8 @@ std::vector<NodeId> RepairPlanner::choose_targets(const Topic& topic, const Segm
     std::vector<NodeId> targets = schedule_.targets({topic.id, segment.number});
     std::erase_if(targets, [&](NodeId id) {
         const Node* node = state_.node(id);
-        return node == nullptr || node->state != NodeState::kLive || segment.has_replica(id) ||
+        return node == nullptr || node->state != NodeState::kLive ||
+               segment.has_complete_replica(id) ||
                !disks_.has_space_for_copy(id, std::min<std::uint64_t>(segment.bytes, 1));
     });
     targets.resize(std::min(targets.size(), missing));
@@ -286,7 +287,7 @@ std::vector<ReplicaId> RepairPlanner::surplus_replicas(const Topic& topic,
     if (reassignment.is_cancelled()) return added_replicas(topic.config, segment.replicas);
     if (const auto moved = balancer_.surplus(topic, segment)) return {*moved};
     const auto stays = [&](NodeId id) {
-        return segment.has_replica(id) && state_.node(id)->state == NodeState::kLive;
+        return segment.has_complete_replica(id) && state_.node(id)->state == NodeState::kLive;
     };
     if (!std::ranges::all_of(topic.config.assigned, stays)) return {};
     return stray_copies(topic.config, segment);
@@ -312,9 +313,19 @@ void RepairPlanner::dispatch(Output& out) {
 void RepairPlanner::propose_removal(const SegmentKey& key, Output& out) {
     const Segment* segment = state_.segment(key);
     if (segment == nullptr) return;
-    std::vector<ReplicaId> surplus = surplus_replicas(*state_.topic(key.topic), *segment);
+    const Topic& topic = *state_.topic(key.topic);
+    std::vector<ReplicaId> surplus = surplus_replicas(topic, *segment);
     if (surplus.empty()) return;
     proposed_[key] = {segment->version, ticks_};
+    std::vector<ReplicaId> staying = segment->replicas;
+    std::erase_if(staying, [&](const ReplicaId& replica) {
+        return !is_live_copy(state_.data(), replica) || std::ranges::count(surplus, replica) > 0;
+    });
+    // Corruption that no read has found yet could not be repaired afterwards.
+    if (staying.size() == 1 && segment->length > 0 && state_.cluster_version() >= kClusterVersion9)
+        return out.messages.push_back(
+            {self_, staying[0].node,
+             ProofRequest{key, segment->version, topic.version, std::move(surplus)}});
     out.proposals.emplace_back(ChangeReplicas{
         .key = key, .expect_version = segment->version, .remove = std::move(surplus)});
 }

@@ -150,7 +150,7 @@ SegmentLeader* SegmentNode::find_leader(const SegmentKey& key) {
 bool SegmentNode::is_member(const Segment& segment) const {
     const ReplicaId* member = segment.replica(self_.node);
     const bool counts = member != nullptr && mutant_on(Mutant::kWipedDiskCounts);
-    return counts || (member != nullptr && *member == self_);
+    return counts || (member != nullptr && (*member == self_ || member->is_incomplete()));
 }
 
 // --- messages ---
@@ -211,6 +211,7 @@ void SegmentNode::handle(NodeId from, const ReadReply& body) {
         proof_->on(from, body, out_);
         end_proof();
     }
+    audit_.on(from, body, out_);
     continue_producer_scan(from, body);
     if (SegmentLeader* leader = find_leader(body.key)) leader->on(from, body, out_);
     controller_.on(from, body, out_);

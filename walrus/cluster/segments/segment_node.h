@@ -37,6 +37,7 @@
 #include "walrus/cluster/segments/partition_window.h"
 #include "walrus/cluster/segments/producer_scan.h"
 #include "walrus/cluster/segments/repair/receiver.h"
+#include "walrus/cluster/segments/repair/replica_audit.h"
 #include "walrus/cluster/segments/repair/sender.h"
 #include "walrus/cluster/segments/replica.h"
 #include "walrus/cluster/segments/retired_replicas.h"
@@ -150,6 +151,9 @@ public:
 
     // Returns true once the metadata has everything that was agreed on before this run.
     bool is_up_to_date() const;
+    // Returns true if the metadata that was applied so far counts no replica that this shard lacks.
+    // The driver registers the broker only then.
+    bool has_recorded_incomplete_replicas() const;
 
     bool has_output() const { return !out_.empty() || !unsent_.empty(); }
     Output take_output();
@@ -215,6 +219,7 @@ private:
     void handle(NodeId from, const ProducersReply& body);
     void handle(NodeId from, const NodeHeartbeat& body);
     void handle(NodeId from, const CopyRequest& body);
+    void handle(NodeId from, const ProofRequest& body);
     void handle(NodeId from, const HandOver& body);
     void handle(NodeId from, const MoveFollower& body);
     void handle(NodeId from, const LaggingFollowers& body);
@@ -232,6 +237,7 @@ private:
     // Lets the leaders that wait for the window of `follower` send, while it has space.
     void resume_sending(NodeId follower, SendWindow& window);
     SegmentLeader* find_leader(const SegmentKey& key);
+    // Returns true if the segment lists this broker's replica, even as an incomplete one.
     bool is_member(const Segment& segment) const;
 
     // node_metadata.cc
@@ -252,6 +258,8 @@ private:
     // Returns the replica, which is created or revived if necessary, or null if there is none.
     Replica* find_replica(const SegmentKey& key);
     void update_copy(TopicId topic, const Segment& segment);
+    // Does the same as update_copy(), except for the audit.
+    void update_replica(const SegmentKey& key, const Segment& segment);
     void create_copy(TopicId topic, const Segment& segment);
     // Retires the partition's complete replicas, except the one that has the newest producers.
     void retire_copies(const Topic& topic);
@@ -302,6 +310,9 @@ private:
 
     // node_repair.cc
     RepairReceiver::Host repair_host();
+    ReplicaAudit::Host audit_host();
+    // Returns true if this broker's replica lacks records that it should have, or is corrupt.
+    bool lacks_records(const SegmentKey& key, const Segment& segment) const;
     // Returns the replica to copy a sealed segment into, or null if no copy is to be made.
     const Replica* prepare_copy(const SegmentKey& key, const Segment& segment);
     // Tells the receiver and the planner that a command has named this segment.
@@ -321,8 +332,8 @@ private:
     bool is_lost(const SegmentKey& key) const { return options_.is_lost && options_.is_lost(key); }
     // Fails a lost replica of an unsealed segment, and tells the leader, which then rolls over.
     void fail_lost_copy(Replica& replica, const Segment& segment);
-    // Returns true if a lost replica of a sealed segment should leave the metadata.  Otherwise, it
-    // is copied again in place.
+    // Returns true if a lost replica of a sealed segment should leave the metadata, because the
+    // cluster version cannot record it as incomplete.  Otherwise, it is copied again in place.
     bool can_drop_lost(const Segment& segment) const;
 
     // node_power_failure.cc
@@ -362,6 +373,7 @@ private:
     TopicId next_look_ = 0;  // Of those where nothing happens.
     RepairReceiver copies_{options_.controller.repair, state_, repair_host()};
     RepairSender sender_{options_.controller.repair, state_, options_.id};
+    ReplicaAudit audit_{state_, audit_host()};
     RepairShares repair_shares_;
     std::set<SegmentKey> incomplete_;
     std::set<SegmentKey> damaged_;

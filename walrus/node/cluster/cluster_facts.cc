@@ -15,18 +15,16 @@ bool serves(const cluster::ClusterState& state, cluster::NodeId id) {
 void count(const cluster::ClusterState& state, const cluster::Topic& topic,
            const cluster::Segment& segment, ClusterFacts& facts) {
     ++facts.segments;
-    std::uint32_t serving = 0;
     for (const cluster::ReplicaId& replica : segment.replicas) {
         ++facts.copies[replica.node];
         BrokerShare& share = facts.shares[replica.node];
-        share.sealed_bytes += segment.bytes;
+        if (!replica.is_incomplete()) share.sealed_bytes += segment.bytes;
         if (segment.state == cluster::SegmentState::kOpen && !topic.is_companion()) {
             ++share.open_replicas;
             share.leaders += replica.node == segment.leader.node ? 1 : 0;
         }
         const cluster::Node* const node = state.node(replica.node);
         if (node == nullptr || !node->serves()) continue;
-        ++serving;
         if (node->state == cluster::NodeState::kDraining &&
             segment.state == cluster::SegmentState::kSealed) {
             ++facts.draining.replicas;
@@ -36,7 +34,8 @@ void count(const cluster::ClusterState& state, const cluster::Topic& topic,
     // A segment whose records are all lost has nothing to replicate.
     if (segment.length == 0 && segment.lost_records > 0) return;
     if (cluster::is_disposable(state, topic, segment)) return;
-    const bool is_under_replicated = serving < topic.config.replication_factor;
+    const bool is_under_replicated =
+        cluster::live_replicas(state.data(), segment) < topic.config.replication_factor;
     if (is_under_replicated) ++facts.under_replicated;
     if (!is_under_replicated && !cluster::is_pinned(topic.config)) return;
     const std::size_t missing = cluster::repairable_replicas(state.data(), topic.config, segment);

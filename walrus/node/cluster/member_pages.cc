@@ -47,9 +47,11 @@ Json log_json(const member::ClusterMember::MetadataFacts& facts) {
             {"learners", facts.learners}};
 }
 
-Json replicas_json(const cluster::Segment& segment) {
+Json replicas_json(const cluster::Segment& segment, bool are_complete) {
     Json replicas = Json::array();
-    for (const cluster::ReplicaId& replica : segment.replicas) replicas.push_back(replica.node);
+    for (const cluster::ReplicaId& replica : segment.replicas)
+        if (segment.has_complete_replica(replica.node) == are_complete)
+            replicas.push_back(replica.node);
     return replicas;
 }
 
@@ -60,7 +62,8 @@ Json segment_json(const std::string& topic, cluster::TopicId id, const cluster::
                  {"state", segment_state_name(segment.state)},
                  {"epoch", segment.epoch.value},
                  {"leader", segment.leader.node},
-                 {"replicas", replicas_json(segment)},
+                 {"replicas", replicas_json(segment, true)},
+                 {"incomplete_replicas", replicas_json(segment, false)},
                  {"ack_quorum", segment.ack_quorum},
                  {"base_offset", segment.base.value}};
     if (segment.state == cluster::SegmentState::kSealed) {

@@ -32,7 +32,10 @@ void RackCheck::visit(const cluster::Topic& partition, const cluster::Segment& s
         if (rack.last_stopped == partition.id) continue;
         std::size_t replicas = 0;
         for (const cluster::ReplicaId& replica : segment.replicas)
-            replicas += std::ranges::binary_search(rack.survivors, replica.node) ? 1 : 0;
+            replicas += std::ranges::binary_search(rack.survivors, replica.node) &&
+                                segment.has_complete_replica(replica.node)
+                            ? 1
+                            : 0;
         if (stays_available(partition.config, segment, replicas, rack.survivors.size())) continue;
         rack.last_stopped = partition.id;
         if (rack.stopped_partitions++ == 0)

@@ -27,6 +27,7 @@ SpaceCheck::SpaceCheck(const cluster::ClusterState& state, cluster::DiskReports 
 void SpaceCheck::visit(const cluster::Topic& partition, const cluster::Segment& segment) {
     const std::size_t wanted = partition.config.replication_factor;
     for (const cluster::ReplicaId& replica : segment.replicas) {
+        if (replica.is_incomplete()) continue;
         // With fewer other brokers, each of them needs a replica whether or not this one is lost.
         const std::size_t others =
             live_.size() - (std::ranges::binary_search(live_, replica.node) ? 1 : 0);

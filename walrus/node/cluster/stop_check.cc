@@ -48,13 +48,14 @@ void StopCheck::count_nodes(const std::vector<cluster::NodeId>& voters) {
 
 StopCheck::Without StopCheck::without_node(const cluster::Topic& topic,
                                            const cluster::Segment& segment) const {
-    if (!segment.has_replica(node_)) return Without::kGoesOn;
+    if (!segment.has_complete_replica(node_)) return Without::kGoesOn;
     // A full disk cannot take this broker's place in the ack quorum.
     const bool needs_space =
         segment.state != cluster::SegmentState::kSealed && !space_.disks().is_full(node_, topic.id);
     const auto copies = static_cast<std::size_t>(
         std::ranges::count_if(segment.replicas, [&](const cluster::ReplicaId& copy) {
             return copy.node != node_ && serves(copy.node) &&
+                   segment.has_complete_replica(copy.node) &&
                    !(needs_space && space_.disks().is_full(copy.node, topic.id));
         }));
     if (stays_available(topic.config, segment, copies, others_serving_)) return Without::kGoesOn;

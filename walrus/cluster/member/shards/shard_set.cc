@@ -393,6 +393,25 @@ void ShardSet::read(cluster::TopicId id, Offset from, std::uint64_t max_bytes, R
     });
 }
 
+void ShardSet::check_replicas_recorded(std::function<void(bool)> done) {
+    struct Replies {
+        std::size_t missing = 0;
+        std::function<void(bool)> done;
+        bool are_all_recorded = true;
+    };
+    const auto replies = std::make_shared<Replies>(Replies{shards_.size() + 1, std::move(done)});
+    const std::function<void(bool)> add = [replies](bool is_recorded) {
+        replies->are_all_recorded = replies->are_all_recorded && is_recorded;
+        if (--replies->missing == 0) replies->done(replies->are_all_recorded);
+    };
+    hand_over_metadata();
+    for (const auto& each : shards_)
+        each->to_shard->send([&shard = *each->shard, reply = each->callbacks.wrap(add)] {
+            reply(shard.segments().node().has_recorded_incomplete_replicas());
+        });
+    add(segments_->node().has_recorded_incomplete_replicas());
+}
+
 void ShardSet::scrub(const ScrubRequest& request, ScrubCallback done) {
     Handle& owner = owner_of(request.key.topic);
     owner.to_shard->send(

@@ -83,6 +83,9 @@ public:
     void receive(net::PeerId from, const Payload& frame) { router_->receive(0, from, frame); }
     // Passes a message of the main shard to the shard of its segment.
     void step(cluster::Message message);
+    // Reports whether SegmentNode::has_recorded_incomplete_replicas() holds on every shard,
+    // including the main one, for the metadata that was applied so far.
+    void check_replicas_recorded(std::function<void(bool)> done);
     void scrub(const ScrubRequest& request, ScrubCallback done);
     void read(cluster::TopicId id, Offset from, std::uint64_t max_bytes, ReadCallback done);
 

@@ -61,6 +61,7 @@ void seal(Segment& segment, const SealedContent& content, std::uint64_t wall_ms,
     segment.length = content.length;
     segment.bytes = content.bytes;
     segment.chain = content.chain;
+    segment.failed_replicas = 0;
     segment.sealed_ms = wall_ms;
     segment.version = index;
 }
@@ -117,7 +118,8 @@ Outcome check_holders(const ClusterData& data, const Segment& segment,
             return Outcome::kStaleNode;
         // A member of the segment counts only with the disk it had (I12).
         const ReplicaId* member = segment.replica(holder.node);
-        if (member != nullptr && *member != holder) return Outcome::kStaleNode;
+        if (member != nullptr && *member != holder && !member->is_incomplete())
+            return Outcome::kStaleNode;
         nodes.push_back(holder.node);
     }
     std::ranges::sort(nodes);
@@ -131,6 +133,34 @@ Outcome check_holders(const ClusterData& data, const Segment& segment,
 
 bool contains(const std::vector<ReplicaId>& replicas, const ReplicaId& replica) {
     return std::ranges::find(replicas, replica) != replicas.end();
+}
+
+// Returns true if the command only reports whether a replica that the segment lists is complete.
+bool reports_completeness(const ClusterData& data, const Segment& segment,
+                          const ChangeReplicas& command) {
+    return command.add.size() == 1 && command.remove.empty() &&
+           segment.has_replica(command.add[0].node) &&
+           version_state(data).current >= kClusterVersion9;
+}
+
+// A broker reports an incomplete replica before it registers, so that needs no live broker.
+Outcome record_completeness(const ClusterData& data, Segment& segment,
+                            const ChangeReplicas& command) {
+    const ReplicaId& replica = command.add[0];
+    if (segment.version != command.expect_version) return Outcome::kStaleVersion;
+    if (replica.node != command.holder.node) return Outcome::kStaleNode;
+    if (!replica.is_incomplete() &&
+        (!is_live_copy(data, replica) || data.nodes.at(replica.node).boot != command.holder.boot))
+        return Outcome::kStaleNode;
+    if (segment.has_complete_replica(replica.node) != replica.is_incomplete())
+        return Outcome::kInvalid;
+    const auto listed = std::ranges::find(segment.replicas, replica.node, &ReplicaId::node);
+    if (segment.state == SegmentState::kSealed)
+        *listed = replica;
+    else
+        segment.failed_replicas ^=
+            static_cast<std::uint16_t>(1U << (listed - segment.replicas.begin()));
+    return Outcome::kApplied;
 }
 
 }  // namespace
@@ -250,6 +280,11 @@ CommandResult apply_body(ClusterData& data, Index index, const ChangeReplicas& c
     Target target = find(data, command.key);
     if (target.segment == nullptr) return target.result;
     Segment& segment = *target.segment;
+    if (reports_completeness(data, segment, command)) {
+        target.result.outcome = record_completeness(data, segment, command);
+        if (target.result.applied()) segment.version = index;
+        return target.result;
+    }
     if (segment.state != SegmentState::kSealed) return target.reject(Outcome::kWrongState);
     if (segment.version != command.expect_version) return target.reject(Outcome::kStaleVersion);
 

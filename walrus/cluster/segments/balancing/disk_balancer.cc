@@ -65,7 +65,7 @@ std::optional<ReplicaMove> DiskBalancer::plan(const Topic& partition, const Segm
     const std::span<const ReplicaId> replicas = segment.replicas;
     const std::size_t factor = partition.config.replication_factor;
     if (loads_.size() <= factor || replicas.size() < factor || moves_.size() >= kPlannedMoves ||
-        is_pinned(partition.config))
+        is_pinned(partition.config) || std::ranges::any_of(replicas, &ReplicaId::is_incomplete))
         return std::nullopt;
     const Segment* const home = home_segment(partition);
     std::optional<ReplicaMove> move;

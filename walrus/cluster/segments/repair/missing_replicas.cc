@@ -8,8 +8,11 @@
 namespace walrus::cluster {
 
 std::size_t live_replicas(const ClusterData& data, const Segment& segment) {
-    return static_cast<std::size_t>(std::ranges::count_if(
-        segment.replicas, [&](const ReplicaId& replica) { return is_live_copy(data, replica); }));
+    return static_cast<std::size_t>(
+        std::ranges::count_if(segment.replicas, [&](const ReplicaId& replica) {
+            return is_live_copy(data, replica) &&
+                   (segment.failed_replicas == 0 || segment.has_complete_replica(replica.node));
+        }));
 }
 
 std::size_t repairable_replicas(const ClusterData& data, const TopicConfig& config,
@@ -19,7 +22,7 @@ std::size_t repairable_replicas(const ClusterData& data, const TopicConfig& conf
     if (live == 0 || (live >= config.replication_factor && !is_pinned(config))) return 0;
     std::size_t candidates = 0;
     for (const auto& [id, node] : data.nodes) {
-        if (node.state != NodeState::kLive || segment.has_replica(id)) continue;
+        if (node.state != NodeState::kLive || segment.has_complete_replica(id)) continue;
         ++candidates;
     }
     const std::size_t missing =

@@ -8,7 +8,7 @@
 
 namespace walrus::cluster {
 
-// Returns the number of the segment's replicas on brokers that serve.
+// Returns the number of the segment's complete replicas on brokers that serve.
 std::size_t live_replicas(const ClusterData& data, const Segment& segment);
 
 // Returns the number of replicas that repair or a reassignment can create now.  That requires a

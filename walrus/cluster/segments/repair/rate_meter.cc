@@ -19,7 +19,8 @@ void RepairRateMeter::applied(std::uint64_t now_ms, const ClusterState& state, B
     if (segment == nullptr || segment->state != SegmentState::kSealed) return;
     const auto decoded = decode_command(command);
     const auto* change = decoded ? std::get_if<ChangeReplicas>(&decoded->body) : nullptr;
-    if (change != nullptr && !change->add.empty()) add(now_ms, segment->bytes);
+    if (change != nullptr && !change->add.empty() && !change->add[0].is_incomplete())
+        add(now_ms, segment->bytes);
 }
 
 void RepairRateMeter::add(std::uint64_t now_ms, std::uint64_t size_bytes) {

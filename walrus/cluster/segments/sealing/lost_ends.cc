@@ -49,7 +49,8 @@ std::optional<UncleanSeal> LostEnds::settle(const ClusterData& data, const Segme
                                             std::uint64_t tick) {
     const ReplicaId* replica = segment.replica(holder);
     const bool counts = segment.durability != Durability::kDisk && reply.lossy &&
-                        replica != nullptr && replica->disk == reply.disk &&
+                        replica != nullptr &&
+                        (replica->disk == reply.disk || replica->is_incomplete()) &&
                         reply.intact.length < segment.length;
     if (!counts) return {};
     Waiting& known = waiting(reply.key, tick);
@@ -57,7 +58,7 @@ std::optional<UncleanSeal> LostEnds::settle(const ClusterData& data, const Segme
     std::erase_if(known.copies,
                   [&](const auto& entry) { return tick - entry.second.tick > kReportTicks; });
     const bool may_be_whole = std::ranges::any_of(segment.replicas, [&](const ReplicaId& copy) {
-        return !known.copies.contains(copy.node) && is_live_copy(data, copy);
+        return !known.copies.contains(copy.node) && data.nodes.at(copy.node).serves();
     });
     if (may_be_whole) return {};
     const std::size_t copies = segment.replicas.size();
@@ -72,7 +73,7 @@ std::optional<UncleanSeal> LostEnds::settle(const ClusterData& data, const Segme
     return UncleanSeal{.key = reply.key,
                        .expect_epoch = segment.epoch,
                        .content = {end.length, end.bytes, end.chain},
-                       .holders = {*segment.replica(longest->first)},
+                       .holders = {{longest->first, data.nodes.at(longest->first).disk}},
                        .reason = kReason};
 }
 
