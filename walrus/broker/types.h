@@ -208,11 +208,19 @@ struct FollowerRead {
     std::uint64_t since_ms = 0;
 };
 
+// The end of a partition whose followers have acknowledged records that the leader is still
+// writing.  The leader cannot read those records yet, but a consumer must learn that they exist.
+struct AcknowledgedEnd {
+    Offset high_watermark = {};
+    Offset stable = {};
+};
+
 struct ReadableOffsets {
     Offset log_start = {};
     Offset high_watermark = {};
     std::optional<Offset> stable = {};  // Only a leader that has loaded its producers knows it.
     std::uint64_t open_bytes = 0;       // The size of this broker's replica of the open segment.
+    std::optional<AcknowledgedEnd> acknowledged = {};  // Set only if it exceeds `high_watermark`.
 };
 
 // Consecutive pages of one TailCache.  The positions count the bytes of all pages that it has had.
@@ -240,6 +248,7 @@ struct FetchedBatches {
     std::int64_t last_timestamp_ms = 0;  // The maximum timestamp of the last batch, if it is known.
     bool is_copy = false;                // `owner` keeps exactly `size_bytes` alive.
     CachedPages pages = {};  // If it names a cache, `owner` keeps at most these pages alive.
+    std::optional<AcknowledgedEnd> acknowledged = {};  // Set only if it exceeds `high_watermark`.
 };
 using FetchCallback = std::function<void(FetchedBatches)>;
 using StatusCallback = std::function<void(Status)>;

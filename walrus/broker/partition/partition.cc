@@ -39,6 +39,12 @@ Offset ClusterPartition::high_watermark(const cluster::Topic& topic) const {
     return defect_on(Defect::kStaleRead) ? stale_end(this, end, core_.now_ns()) : end;
 }
 
+std::optional<AcknowledgedEnd> ClusterPartition::acknowledged_beyond(Offset readable) const {
+    const std::optional<Offset> end = core_.member->committed_end(place_.topic);
+    if (!end || *end <= readable || defect_on(Defect::kStaleRead)) return std::nullopt;
+    return AcknowledgedEnd{*end, std::max(topic()->log_start_offset(), ledger()->stable_end(*end))};
+}
+
 ReadableOffsets ClusterPartition::readable_offsets() const {
     const cluster::Topic* const found = topic();
     if (found == nullptr) return {};
@@ -47,6 +53,7 @@ ReadableOffsets ClusterPartition::readable_offsets() const {
                             .open_bytes = core_.member->open_bytes(*found)};
     if (const records::TransactionLedger* const known = ledger())
         offsets.stable = std::max(offsets.log_start, known->stable_end(offsets.high_watermark));
+    offsets.acknowledged = acknowledged_beyond(offsets.high_watermark);
     return offsets;
 }
 

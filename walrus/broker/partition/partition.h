@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -133,6 +134,8 @@ private:
     }
     Status usable() const { return usable(topic()); }
     Offset high_watermark(const cluster::Topic& topic) const;
+    // Returns nothing unless this broker leads, and has acknowledged records from `readable` on.
+    std::optional<AcknowledgedEnd> acknowledged_beyond(Offset readable) const;
     // Null: this node does not lead, or not yet.
     const records::TransactionLedger* ledger() const;
     PartitionWatches& watches() { return watches_; }

@@ -253,6 +253,8 @@ void PartitionAppender::on_appended(std::uint64_t ticket, const cluster::AppendD
         sparse_rollover_.update(core_, now, as_bytes(append.batch.data.text()));
         result.append_time_ms = append.append_time_ms;
     }
+    // A fetch session skips a partition until its watch is called.
+    partition_.watches().notify_acknowledged();
     complete(std::move(append), result);
 }
 

@@ -100,6 +100,7 @@ void PartitionReader::finish_fetch(FetchedBatches&& fetched, Offset first,
     if (const cluster::Topic* found = partition_.topic()) {
         fetched.log_start_offset = found->log_start_offset();
         fetched.high_watermark = partition_.high_watermark(*found);
+        fetched.acknowledged = partition_.acknowledged_beyond(fetched.high_watermark);
         const auto* known = core_.leads(*found) ? partition_.ledger()
                                                 : core_.member->replica_transactions(found->id);
         if (known != nullptr)

@@ -46,6 +46,14 @@ void PartitionWatches::notify_later() {
     });
 }
 
+void PartitionWatches::notify_acknowledged() {
+    const cluster::Topic* const found = watches_.empty() ? nullptr : partition_.topic();
+    if (found == nullptr) return;
+    const auto end = partition_.acknowledged_beyond(partition_.high_watermark(*found));
+    if (end && std::exchange(notified_end_, end->high_watermark) != end->high_watermark)
+        notify(true);
+}
+
 // A callback may watch, unwatch and append.
 void PartitionWatches::notify(bool has_changed) {
     if (watches_.empty() && due_.empty()) return;

@@ -25,6 +25,8 @@ public:
     // Calls the watches that are due.  `has_changed` says that the metadata has changed.
     void notify(bool has_changed = false);
     void notify_later();
+    // Calls the watches of watch_changes() if records are acknowledged that are not readable yet.
+    void notify_acknowledged();
 
 private:
     struct Watch {
@@ -39,6 +41,7 @@ private:
     std::vector<Watch> watches_;
     std::vector<Watch> due_;  // Being called.  A finished or cancelled one has no callback.
     WatchId last_watch_ = 0;
+    Offset notified_end_;  // The acknowledged end for which the watches were last called.
     bool notifying_ = false;
     bool notify_is_due_ = false;
 };

@@ -19,6 +19,9 @@ constexpr std::size_t kKeptPartitions = 1024;
 // A fetch waits this long for memory, or for max_wait_ms if that is longer.  Then it gets an empty
 // response, well before the client's request timeout would close the connection.
 constexpr std::uint64_t kMemoryWaitMs = 5'000;
+// A fetch that has found no records waits this much longer than max_wait_ms for the leader to write
+// records that are already acknowledged.  The high watermark includes them in any case.
+constexpr std::uint64_t kLeaderWriteWaitMs = 500;
 constexpr std::uint64_t kRecheckMs = 2'000;
 constexpr std::uint64_t kBacklogResponseBytes = 2 << 20;
 
@@ -190,9 +193,13 @@ bool FetchHandler::step(std::size_t& work) {
 
 bool FetchHandler::is_worth_an_answer() const {
     const FetchProgress::Flags& flags = fetch_.flags;
-    return fetch_.bytes.ready >= fetch_.bytes.wanted || flags.has_error || flags.must_hurry ||
-           flags.is_out_of_memory || flags.is_gap_limit_reached || fetch_.memory.blocks_others() ||
-           service_.loop.now_ms() >= fetch_.deadline_ms;
+    if (flags.has_error || flags.must_hurry || flags.is_out_of_memory ||
+        flags.is_gap_limit_reached || fetch_.memory.blocks_others())
+        return true;
+    const std::uint64_t now_ms = service_.loop.now_ms();
+    if (flags.awaits_leader_write && fetch_.bytes.found == 0)
+        return now_ms >= fetch_.deadline_ms + kLeaderWriteWaitMs;
+    return fetch_.bytes.ready >= fetch_.bytes.wanted || now_ms >= fetch_.deadline_ms;
 }
 
 // --- waiting ---
@@ -202,9 +209,17 @@ void FetchHandler::wait_for_records() {
     ++service_.counters.waiting_fetches;
     fetch_.call.slot.reserve(
         std::min(not_negative(fetch_.request.max_bytes), service_.shared.options.max_fetch_bytes));
-    const std::uint64_t left_ms =
-        fetch_.deadline_ms - std::min(service_.loop.now_ms(), fetch_.deadline_ms);
-    timer_ = service_.loop.after_ms(left_ms, [this] { answer_now(); });
+    set_timer(fetch_.deadline_ms);
+}
+
+void FetchHandler::set_timer(std::uint64_t until_ms) {
+    const std::uint64_t left_ms = until_ms - std::min(service_.loop.now_ms(), until_ms);
+    timer_ = service_.loop.after_ms(left_ms, [this, until_ms] {
+        if (until_ms == fetch_.deadline_ms + kLeaderWriteWaitMs ||
+            !fetch_.flags.awaits_leader_write || fetch_.bytes.found > 0)
+            return answer_now();
+        set_timer(fetch_.deadline_ms + kLeaderWriteWaitMs);
+    });
 }
 
 void FetchHandler::wait_for_memory() {

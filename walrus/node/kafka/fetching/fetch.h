@@ -59,6 +59,8 @@ private:
     bool step(std::size_t& work);
     bool is_worth_an_answer() const;
     void wait_for_records();
+    // Ends the wait for records at `until_ms`, or later if the leader is writing the first record.
+    void set_timer(std::uint64_t until_ms);
     void wait_for_memory();
     void cancel_timers();
     void begin_answer();

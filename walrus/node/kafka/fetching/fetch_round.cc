@@ -36,11 +36,21 @@ Offset visible_end(const FetchRequest& request, const broker::FetchedBatches& ba
     return batches.last_stable_offset.value_or(batches.high_watermark);
 }
 
+// Returns true if such a consumer has read all that the leader can read, but not all that the
+// leader has acknowledged.
+bool awaits_leader_write(const FetchRequest& request, const broker::FetchedBatches& batches,
+                         Offset next) {
+    if (!batches.acknowledged || next < visible_end(request, batches)) return false;
+    return next < (request.isolation_level == 0 ? batches.acknowledged->high_watermark
+                                                : batches.acknowledged->stable);
+}
+
 void set_offsets(FetchPart& found, const broker::FetchedBatches& batches) {
-    found.high_watermark = wire_offset(batches.high_watermark);
+    const broker::AcknowledgedEnd end = batches.acknowledged.value_or(broker::AcknowledgedEnd{
+        batches.high_watermark, batches.last_stable_offset.value_or(batches.high_watermark)});
+    found.high_watermark = wire_offset(end.high_watermark);
     found.log_start_offset = wire_offset(batches.log_start_offset);
-    found.last_stable_offset =
-        wire_offset(batches.last_stable_offset.value_or(batches.high_watermark));
+    found.last_stable_offset = wire_offset(end.stable);
 }
 
 void append_batches(FetchPart& found, broker::FetchedBatches& batches) {
@@ -243,7 +253,10 @@ bool FetchRound::merge(FetchEntry& entry, PartitionRead& read) {
             return flags.needs_memory = true;
         fetch_.memory.note_lag();
     }
+    if (awaits_leader_write(fetch_.request, batches, entry.next))
+        fetch_.flags.awaits_leader_write = true;
     entry.is_at_end = read.is_watched && entry.next == batches.high_watermark &&
+                      !batches.acknowledged &&
                       entry.found.last_stable_offset == entry.found.high_watermark;
     if (!read.is_watched && !std::exchange(entry.has_changed, true))
         fetch_.changed.push_back(&entry);

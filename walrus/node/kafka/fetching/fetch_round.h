@@ -39,6 +39,7 @@ struct FetchProgress {
         bool needs_memory = false;      // A round without memory has seen that there are records.
         bool has_gaps = false;          // Some partition's gap_bytes is not 0.
         bool is_gap_limit_reached = false;
+        bool awaits_leader_write = false;  // An acknowledged record was not readable yet.
     };
 
     FetchProgress(const LoopService& service, std::function<void()> on_memory_granted)

@@ -127,6 +127,7 @@ bool ShardReads::report_offsets(ReadCall& call, broker::Partition& partition) {
     read.batches.log_start_offset = offsets.log_start;
     read.batches.high_watermark = offsets.high_watermark;
     read.batches.last_stable_offset = offsets.stable;
+    read.batches.acknowledged = offsets.acknowledged;
     watch(call, read, offsets.high_watermark);
     return true;
 }
