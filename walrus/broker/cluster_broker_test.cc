@@ -190,9 +190,47 @@ TEST_F(ClusterBrokerTest, AFormerLeaderSendsWhatStillComesToItsSuccessor) {
         EXPECT_EQ(result.outcome, AppendOutcome::kAppended) << result.status.error().to_string();
     }
     EXPECT_EQ(values_of(world_.consume("t")), (std::vector<std::string>{"a", "b", "c", "d"}));
-    // Not for ever: clients that go on for long are better off at the right place.
+    // An idempotent producer retries, and is better off at the leader.  Others may not retry.
     world_.run_for(331'000);
-    EXPECT_EQ(world_.produce(former, "t", {"x"}).status.error().code, Errc::kNotLeader);
+    const records::BatchProducer idempotent{.id = 7, .epoch = 0, .base_sequence = 0};
+    EXPECT_EQ(world_.produce(former, "t", {"x"}, idempotent).status.error().code, Errc::kNotLeader);
+    EXPECT_EQ(world_.produce(former, "t", {"e"}).outcome, AppendOutcome::kAppended);
+}
+
+TEST_F(ClusterBrokerTest, AProducerThatStaysWithOneBrokerSeesNoErrorWhileTheLeaderRotates) {
+    make(5, {.name = "t", .configs = {{"walrus.segment.records", "2"}}, .is_text_topic = true});
+    ASSERT_TRUE(world_.transfer(1, "t", 1));
+    ASSERT_TRUE(world_.member(1).is_newcomer(2));
+    std::set<cluster::NodeId> leaders;
+    for (int i = 0; i < 12; ++i) {
+        ASSERT_EQ(world_.produce(1, "t", {"a"}).outcome, AppendOutcome::kAppended) << i;
+        leaders.insert(world_.leader("t"));
+    }
+    EXPECT_EQ(leaders.size(), 5U);
+}
+
+TEST_F(ClusterBrokerTest, ASlowForwardDoesNotEndTheForwardingForAProducerWithoutRetries) {
+    make();
+    const cluster::NodeId former = world_.leader("t");
+    ASSERT_TRUE(world_.transfer(former, "t", world_.follower("t")));
+    world_.run_for(1'000);
+    world_.network().set_delay_ms(150);
+    world_.run_for(1'000);
+    // The second batch waits for the first, so it takes more than a second in all.
+    world_.network().set_delay_ms(300);
+    std::vector<AppendOutcome> outcomes;
+    for (const char* value : {"a", "b"})
+        world_.produce_later(former, "t", {value}, {}, [&](const AppendResult& result) {
+            outcomes.push_back(result.outcome);
+        });
+    ASSERT_TRUE(world_.run_until([&] { return outcomes.size() == 2; }));
+    EXPECT_EQ(outcomes, std::vector(2, AppendOutcome::kAppended));
+}
+
+TEST_F(ClusterBrokerTest, ABrokerIsANewcomerFromItsJoinAndNotFromTheFirstQuestion) {
+    make();
+    world_.run_for(331'000);
+    EXPECT_FALSE(world_.member(1).is_newcomer(2));
 }
 
 TEST_F(ClusterBrokerTest, NoBatchOvertakesAnotherWhileTheLeaderMoves) {

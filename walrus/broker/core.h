@@ -32,8 +32,6 @@ class RemoteStorage;
 class ShardClient;
 class TrimQueue;
 
-inline constexpr std::uint64_t kClientsAskMs = 330'000;
-
 // For member::MemberOptions: of a record batch.
 std::int64_t latest_ms(std::string_view batch);
 cluster::ProducerStamp stamp_of(std::string_view batch);
@@ -68,8 +66,6 @@ struct Core {
     std::shared_ptr<RemoteReader> remote_reader = {};  // Null until a read needs it.
     ShardCounters counters = {};
 
-    // When a node was heard of first that has joined since this one runs.
-    mutable std::map<cluster::NodeId, std::uint64_t> joined_ms = {};
     const std::shared_ptr<const void> alive = std::make_shared<int>();
 
     // In another turn of the loop, unless the broker is gone by then.
@@ -80,14 +76,6 @@ struct Core {
         };
         if (after_ms == 0) return loop.post(std::move(guarded));
         loop.after_ms(after_ms, std::move(guarded));
-    }
-
-    // Clients ask for the nodes every five minutes (metadata.max.age.ms), and those that have not
-    // since then do not know it.
-    bool is_newcomer(cluster::NodeId node) const {
-        if (node == cluster::kNobody || member->knew_at_start(node)) return false;
-        const std::uint64_t now = loop.now_ms();
-        return now - joined_ms.try_emplace(node, now).first->second < kClientsAskMs;
     }
 
     bool has_transaction_version_2() const {

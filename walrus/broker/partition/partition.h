@@ -1,10 +1,9 @@
 // ClusterPartition: one partition on one broker.  The metadata calls a partition cluster::Topic.
 //
 // Only the leader appends and fetches, apart from fetch_as_follower().  Other brokers fail these
-// calls with kNotLeader, with one exception: for 330 seconds after losing the leadership, a broker
-// forwards clients' appends to the new leader.  An append that arrives between two segments waits
-// for the next segment.  An append that cannot reach min.insync.replicas is rejected before
-// anything is stored.
+// calls with kNotLeader, with one exception: a former leader forwards clients' appends to the new
+// leader.  An append that arrives between two segments waits for the next segment.  An append that
+// cannot reach min.insync.replicas is rejected before anything is stored.
 #pragma once
 
 #include <cstdint>

@@ -21,9 +21,14 @@ namespace {
 
 // A waiting append is retried at this interval, unless an event releases it earlier.
 constexpr std::uint64_t kClockMs = 5;
+// Clients refresh their metadata within this time by default (metadata.max.age.ms).
+constexpr std::uint64_t kForwardMs = 330'000;
 // Forwarding saves the client a metadata refresh, but takes capacity that a full link lacks.  So it
-// ends when a batch has waited this long before it is forwarded, or for the new leader's response.
+// ends for idempotent producers when a batch has waited this long before it is forwarded, or for
+// the new leader's response.
 constexpr std::uint64_t kSlowForwardMs = 1'000;
+// A batch waits at most this long for the metadata that may name this broker as its leader.
+constexpr std::uint64_t kMetadataWaitMs = 1'000;
 
 // Returns true for a non-transactional batch whose producer has an open transaction in the
 // partition.  A retry, an old epoch and a wrong sequence number keep their outcomes, as in Kafka.
@@ -68,7 +73,10 @@ std::shared_ptr<PartitionAppender> PartitionAppender::kept() {
 }
 
 void PartitionAppender::note_metadata(const cluster::Topic* found, bool led, bool leads) {
-    if (led && !leads) forward_until_ms_ = core_.loop.now_ms() + kClientsAskMs;
+    if (led && !leads) {
+        forward_until_ms_ = core_.loop.now_ms() + kForwardMs;
+        forwards_unnumbered_ = true;
+    }
     if (leads) sent_away_.clear();
     if (found != nullptr) record_rules_ = record_rules(core_.configs, found->config);
     sparse_rollover_.update(core_, found);
@@ -85,16 +93,15 @@ void PartitionAppender::append_kept(Bytes batch, const KeepBytes& keep, AppendOp
     };
     const cluster::Topic* const found = partition_.topic();
     const Status status = partition_.usable(found);
-    const bool passes_on = !status && status.error().code == Errc::kNotLeader && forwards();
-    if (!status && !passes_on) return fail(status.error());
+    if (!status && status.error().code != Errc::kNotLeader) return fail(status.error());
     const std::uint64_t max_bytes = core_.max_batch_bytes(found);
     auto checked = options.checked != nullptr && batch.size() <= max_bytes
                        ? Result<records::CheckedBatch>(*options.checked)
                        : records::check_batch(batch, max_bytes);
     if (!checked && core_.configs.setting(found->config, kGapsConfig) == "true")
         checked = records::check_batch(batch, max_bytes, records::Gaps::kTaken);
-    if (!checked) return fail(checked.error());
-    if (passes_on && sends_away(checked->producer.id)) return fail(status.error());
+    if (!checked) return fail(status ? checked.error() : status.error());
+    if (!status && sends_away(checked->producer.id)) return fail(status.error());
     const auto now_ms = static_cast<std::int64_t>(core_.loop.wall_ms());
     if (const auto rejection = validate_records(*checked, record_rules_, now_ms)) {
         ++core_.counters.refused;
@@ -183,8 +190,10 @@ void PartitionAppender::pass_on(const cluster::Topic* found, Append&& append) {
     if (elsewhere && core_.leader_of(*found) != cluster::kNobody &&
         (core_.now_ns() - append.began_ns) / 1'000'000 >= kSlowForwardMs)
         forward_until_ms_ = 0;
-    if (!elsewhere || !append.may_forward || is_too_early || !forwards())
+    if (!elsewhere || !append.may_forward || is_too_early)
         return answer(append, {.outcome = AppendOutcome::kFailed, .status = status.error()});
+    if (!forwards(append.batch.producer.id))
+        return reject_unless_stale(std::move(append), status.error());
     const cluster::NodeId leader = core_.leader_of(*found);
     const Status enough = leader == cluster::kNobody ? check_min_in_sync(core_, *found) : Status();
     if (!enough) return answer(append, {.outcome = AppendOutcome::kFailed, .status = enough});
@@ -419,12 +428,30 @@ void PartitionAppender::poll_waits() {
 
 // --- forwarding to the next leader ---
 
-// A rejected client refreshes its metadata, which costs it 250 ms.  A client that has never heard
-// of the new leader has to do so anyway, or it would know no broker after this one fails.  A
-// draining broker makes all clients refresh, in sends_away().
-bool PartitionAppender::forwards() const {
-    return core_.loop.now_ms() < forward_until_ms_ &&
-           (core_.is_draining() || !core_.is_newcomer(core_.leader_of(*partition_.topic())));
+// An idempotent producer always retries, so a rejection costs it only a metadata refresh of 250 ms.
+// Any other producer may have retries=0 or acks=0, and would lose the batch.
+bool PartitionAppender::forwards(cluster::ProducerId producer) const {
+    return producer == 0 ? forwards_unnumbered_ : core_.loop.now_ms() < forward_until_ms_;
+}
+
+// Another broker may have named this one as the leader before the change has been applied here.
+void PartitionAppender::reject_unless_stale(Append&& append, const Error& error) {
+    const bool may_be_stale = append.batch.producer.id == 0 && append.number > misdirected_until_ &&
+                              core_.member->controller() != cluster::kNobody &&
+                              (core_.now_ns() - append.began_ns) / 1'000'000 < kMetadataWaitMs;
+    if (!may_be_stale) {
+        // The producer may send this batch again, and the waiting ones must not overtake it.
+        if (append.batch.producer.id == 0) misdirected_until_ = last_number_;
+        return answer(append, {.outcome = AppendOutcome::kFailed, .status = error});
+    }
+    const std::uint64_t number = append.number;
+    hold_back(std::move(append));
+    if (std::exchange(awaits_metadata_, true)) return;
+    core_.member->read_barrier([self = kept(), number](const Status& /*status*/) {
+        self->awaits_metadata_ = false;
+        self->misdirected_until_ = std::max(self->misdirected_until_, number);
+        self->release();
+    });
 }
 
 // After losing its only connection, librdkafka sends no request for up to a second.  A draining
@@ -433,9 +460,12 @@ bool PartitionAppender::forwards() const {
 // leader would also pause the client for a second.
 bool PartitionAppender::sends_away(cluster::ProducerId producer) {
     constexpr std::uint64_t kLooksAfterMs = 220;
+    constexpr std::size_t kMaxSentAway = 10'000;
+    if (producer != 0 && !forwards(producer)) return true;
     if (!core_.is_draining()) return false;
-    if (producer == 0) return core_.is_newcomer(core_.leader_of(*partition_.topic()));
-    if (sent_away_.size() >= cluster::ProducerTable::kMaxProducers) return true;
+    // A client that has never heard of the new leader would know no broker after this one stops.
+    if (producer == 0) return core_.member->is_newcomer(core_.leader_of(*partition_.topic()));
+    if (sent_away_.size() >= kMaxSentAway) return true;
     const auto [first, is_first] = sent_away_.try_emplace(producer, core_.loop.now_ms());
     return is_first || core_.loop.now_ms() - first->second >= kLooksAfterMs;
 }
@@ -446,17 +476,24 @@ void PartitionAppender::forward(cluster::NodeId leader, Append&& append) {
     append.sent_to = leader;
     last_forwarded_ = append.number;
     core_.room.add(append.batch.data.size());
+    // The new leader may hold the batch back for as long as this broker would.
+    const std::uint64_t timeout_ms =
+        append.batch.producer.id == 0 ? core_.options.patience_ms : core_.options.call_timeout_ms;
     const std::uint64_t ticket = in_flight_.add(std::move(append));
     ++forwarding_;
     const std::uint64_t slow_at_ms = core_.loop.now_ms() + kSlowForwardMs;
-    core_.member->call(
-        leader, std::move(call), core_.options.call_timeout_ms,
-        [self = kept(), ticket, slow_at_ms](const Result<std::string>& bytes) {
-            if (self->in_flight_.find(ticket) != nullptr && self->core_.loop.now_ms() >= slow_at_ms)
-                self->forward_until_ms_ = 0;
-            self->on_forwarded(ticket, append_answer(bytes));
-            self->release();
-        });
+    core_.member->call(leader, std::move(call), timeout_ms,
+                       [self = kept(), ticket, slow_at_ms](const Result<std::string>& bytes) {
+                           if (self->in_flight_.find(ticket) != nullptr) {
+                               if (self->core_.loop.now_ms() >= slow_at_ms)
+                                   self->forward_until_ms_ = 0;
+                               // Only NOT_LEADER_OR_FOLLOWER makes a client look for a way that
+                               // works.
+                               if (!bytes) self->forwards_unnumbered_ = false;
+                           }
+                           self->on_forwarded(ticket, append_answer(bytes));
+                           self->release();
+                       });
 }
 
 void PartitionAppender::space_is_gone() {
@@ -565,6 +602,7 @@ void PartitionAppender::refuse(const Appends& appends, const Error& error) {
 void PartitionAppender::refuse_late() {
     if (is_recompressing_) return;  // The partition is making progress, which a retry would undo.
     if (held_.empty() || held_.begin()->second.deadline_ms > core_.loop.now_ms()) return;
+    forwards_unnumbered_ = false;
     refuse(std::exchange(held_, {}),
            append_result({.outcome = cluster::AppendOutcome::kBusy}).status.error());
 }

@@ -91,8 +91,12 @@ private:
     void answer(const Append& append, const AppendResult& result);
     void trace(const Append& append, const AppendResult& result, std::uint64_t committed_ns);
     void release();
-    // Returns true if this broker was the leader recently, and forwards appends to its successor.
-    bool forwards() const;
+    // Returns true if this broker was the leader, and forwards this producer's appends.
+    bool forwards(cluster::ProducerId producer) const;
+    // Rejects an append that this broker can neither store nor forward.  A batch without a producer
+    // id first waits until the broker has caught up with the metadata.
+    void reject_unless_stale(Append&& append, const Error& error);
+    // Returns true if a broker that is not the leader rejects this producer's batch immediately.
     bool sends_away(cluster::ProducerId producer);
     void forward(cluster::NodeId leader, Append&& append);
     void on_forwarded(std::uint64_t ticket, const AppendResult& result);
@@ -129,8 +133,11 @@ private:
     // A partition has one such job at a time, so that partitions take turns on the worker threads.
     bool is_recompressing_ = false;
 
-    std::uint64_t forward_until_ms_ = 0;
-    std::size_t forwarding_ = 0;  // Counts the forwarded appends in flight.
+    std::uint64_t forward_until_ms_ = 0;  // It applies to batches with a producer id.
+    bool forwards_unnumbered_ = false;    // It applies to the others, until one of them times out.
+    bool awaits_metadata_ = false;
+    std::uint64_t misdirected_until_ = 0;  // The appends up to this number need no newer metadata.
+    std::size_t forwarding_ = 0;           // Counts the forwarded appends in flight.
     std::map<cluster::ProducerId, std::uint64_t> sent_away_;  // The time of the first rejection.
     cluster::NodeId forward_works_ = cluster::kNobody;  // It accepted the last forwarded append.
     std::uint64_t last_forwarded_ = 0;    // The number of the append that was forwarded last.

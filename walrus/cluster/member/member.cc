@@ -106,11 +106,15 @@ cluster::NodeId ClusterMember::controller() const {
 }
 
 bool ClusterMember::was_alone_at_start() const {
-    return impl_->peers_at_start_.empty();
+    return impl_->was_alone_at_start_;
 }
 
-bool ClusterMember::knew_at_start(cluster::NodeId node) const {
-    return impl_->peers_at_start_.contains(node);
+bool ClusterMember::is_newcomer(cluster::NodeId node) const {
+    // Clients refresh their metadata every five minutes by default (metadata.max.age.ms).
+    constexpr std::uint64_t kNewcomerMs = 330'000;
+    const auto joined = impl_->joined_ms_.find(node);
+    return joined != impl_->joined_ms_.end() &&
+           impl_->loop_.now_ms() - joined->second < kNewcomerMs;
 }
 
 void ClusterMember::propose(cluster::CommandBody body, ProposeCallback done) {

@@ -170,7 +170,7 @@ public:
     std::vector<cluster::NodeId> voters() const override;
     bool is_unreachable(cluster::NodeId node) const override;
     bool is_lagging(cluster::NodeId leader, cluster::NodeId follower) const override;
-    bool knew_at_start(cluster::NodeId node) const override;
+    bool is_newcomer(cluster::NodeId node) const override;
     void propose(cluster::CommandBody body, ProposeCallback done) override;
     void read_barrier(std::function<void(Status)> done) override;
     void call(cluster::NodeId to, std::string request, std::uint64_t timeout_ms,

@@ -66,7 +66,7 @@ void ClusterMember::Impl::stop_listening() {
 
 Status ClusterMember::Impl::open(MemberFile file) {
     file_ = std::move(file);
-    peers_at_start_ = file_.peers;
+    was_alone_at_start_ = file_.peers.empty();
     while (boot_ == 0) boot_ = options_.random->next();
     WALRUS_RETURN_IF_ERROR(open_hosts());
     make_scrubber();

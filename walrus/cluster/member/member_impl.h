@@ -106,7 +106,9 @@ private:
     net::Transport& transport_;
     MemberWatcher& watcher_;
     MemberFile file_;
-    std::map<cluster::NodeId, std::string> peers_at_start_;
+    bool was_alone_at_start_ = false;
+    std::map<cluster::NodeId, std::uint64_t>
+        joined_ms_;  // For brokers that joined during this run.
     cluster::BootId boot_ = 0;
     cluster::ClusterState state_;
     Trace trace_;

@@ -29,6 +29,7 @@ void ClusterMember::Impl::notice_nodes() {
             file_stale_ = true;
         } else if (known == file_.peers.end() ||
                    (!replays_history && known->second != node.peer_address)) {
+            if (known == file_.peers.end()) joined_ms_[id] = loop_.now_ms();
             file_.peers[id] = node.peer_address;
             file_stale_ = true;
             transport_.set_peer(id, node.peer_address);

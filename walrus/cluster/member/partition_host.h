@@ -123,8 +123,8 @@ public:
     // Returns true if `follower` was absent and still lacks records of some open segment that
     // `leader` leads.  The answer may be about a second old.
     virtual bool is_lagging(cluster::NodeId leader, cluster::NodeId follower) const = 0;
-    // Returns true for another broker that was in the cluster when this process started.
-    virtual bool knew_at_start(cluster::NodeId node) const = 0;
+    // Returns true if this process saw the broker join so recently that clients may not know it.
+    virtual bool is_newcomer(cluster::NodeId node) const = 0;
     // Commits a command and applies it here.  kTimeout: the outcome is unknown.  Commands are
     // idempotent or conditional, so the caller checks state() and tries again.
     virtual void propose(cluster::CommandBody body, ProposeCallback done) = 0;

@@ -181,8 +181,8 @@ bool Shard::is_lagging(cluster::NodeId leader, cluster::NodeId follower) const {
     return std::ranges::count(facts_.lagging, std::pair(leader, follower)) > 0;
 }
 
-bool Shard::knew_at_start(cluster::NodeId node) const {
-    return std::ranges::count(facts_.known_at_start, node) > 0;
+bool Shard::is_newcomer(cluster::NodeId node) const {
+    return std::ranges::count(facts_.newcomers, node) > 0;
 }
 
 void Shard::propose(cluster::CommandBody body, ProposeCallback done) {

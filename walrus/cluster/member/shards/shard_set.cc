@@ -236,7 +236,7 @@ ClusterFacts ShardSet::facts() const {
                        .is_tracing = host.trace().is_on()};
     for (const auto& [id, node] : parts_.state.data().nodes) {
         if (host.is_unreachable(id)) facts.unreachable.push_back(id);
-        if (host.knew_at_start(id)) facts.known_at_start.push_back(id);
+        if (host.is_newcomer(id)) facts.newcomers.push_back(id);
     }
     return facts;
 }

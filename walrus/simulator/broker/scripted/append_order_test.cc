@@ -65,10 +65,6 @@ class FormerLeader : public ScriptedCluster {
 protected:
     void SetUp() override {
         ASSERT_NO_FATAL_FAILURE(ScriptedCluster::SetUp());
-        // A broker does not forward to one that has joined since its start.
-        other().crash(testing::CrashKind::kKill);
-        ASSERT_TRUE(other().start());
-        ASSERT_TRUE(step_until([&] { return cluster_.is_healthy(); }));
         ASSERT_TRUE(create_topic(3, "disk"));
         ASSERT_TRUE(append_and_wait({}));
         second_ = other().id() % 3 + 1;
