@@ -61,6 +61,12 @@ AppendResult append_result(const cluster::AppendDone& done) {
                 Errc::kTooLarge,
                 "the record batch is too large for a segment or for the WAL buffer; raise the "
                 "topic's walrus.segment.records or the brokers' ring_size_bytes");
+        case cluster::AppendOutcome::kTooManyProducers:
+            return failed(
+                Errc::kResourceExhausted,
+                "cannot append the batch of a new producer: the partition has reached its "
+                "limit of idempotent producers; retry until idle producers have expired, "
+                "reuse producers, or raise ring_size_bytes and memory_budget");
         case cluster::AppendOutcome::kOutOfOrder:
             return {.outcome = AppendOutcome::kOutOfOrderSequence};
         case cluster::AppendOutcome::kProducerFenced:

@@ -1,7 +1,7 @@
 # What a batch of records is, whoever stores, sends or reads it.
 walrus_room(records
   HEADERS batch.h batch_check.h batch_copy.h batch_fields.h batch_layout.h chain_hash.h
-          compression.h forget_queue.h producer_table.h record.h record_batch.h
+          compression.h producer_table.h record.h record_batch.h
           record_batch_builder.h record_reader.h record_scan.h sparse_writer.h transaction_ledger.h
           legacy_messages.h
   SOURCES batch.cc batch_check.cc batch_copy.cc chain_hash.cc compress.cc compression.cc

@@ -100,8 +100,6 @@ void ProducerTable::record(const ProducerStamp& stamp, std::uint32_t records, Of
     producer.next_sequence = sequence_after(stamp.first_sequence, records);
     producer.window.push_back({stamp.first_sequence, records, offset});
     if (producer.window.size() > kWindow) producer.window.erase(producer.window.begin());
-    oldest_.wrote(offset);
-    if (producers_.size() > kMaxProducers) forget_oldest();
 }
 
 void ProducerTable::expire(std::uint64_t wall_ms, std::uint64_t expiration_ms,
@@ -126,21 +124,6 @@ void ProducerTable::copy_expiry(const ProducerTable& leader) {
             producer.idle_since_ms = known->second.idle_since_ms;
         at = is_known || transactions_.open.contains(id) ? std::next(at) : producers_.erase(at);
     }
-}
-
-void ProducerTable::forget_oldest() {
-    const auto all = [&] {
-        std::vector<ForgetQueue::LastWrite> writes;
-        writes.reserve(producers_.size());
-        for (const auto& [id, producer] : producers_)
-            writes.emplace_back(producer.window.back().offset, id);
-        return writes;
-    };
-    const auto holds = [&](const ForgetQueue::LastWrite& write) {
-        const auto found = producers_.find(write.second);
-        return found != producers_.end() && found->second.window.back().offset == write.first;
-    };
-    producers_.erase(oldest_.take(all, holds).second);
 }
 
 std::string ProducerTable::encode() const {

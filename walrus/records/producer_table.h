@@ -6,10 +6,11 @@
 // producer sends it again, and one that was dropped is accepted.
 //
 // As with Kafka, a producer that the table does not know may begin at any sequence: its topic was
-// made anew, or it was forgotten.  A known one that comes with a new epoch begins at 0.
+// recreated, or it has expired.  A known one that comes with a new epoch begins at 0.
 //
 // Only a leader expires producers, in its own table and by its own clock.  The replicas take over
-// the result with the first batch of the next segment (spec/transactions.md).
+// the result with the first batch of the next segment (spec/transactions.md).  The table has no
+// limit of its own.  The leader limits it by rejecting new producers.
 #pragma once
 
 #include <cstdint>
@@ -21,7 +22,6 @@
 #include "walrus/base/bytes.h"
 #include "walrus/base/result.h"
 #include "walrus/records/batch.h"
-#include "walrus/records/forget_queue.h"
 #include "walrus/records/transaction_ledger.h"
 
 namespace walrus::records {
@@ -29,8 +29,8 @@ namespace walrus::records {
 class ProducerTable {
 public:
     static constexpr std::size_t kWindow = 5;  // As many as clients keep in flight.
-    // The producer that wrote longest ago (by offset, not by time) is forgotten first.
-    static constexpr std::size_t kMaxProducers = 10'000;
+    // The size of a producer in encode(), with a full window and an open transaction.
+    static constexpr std::size_t kEncodedProducerBytes = 26 + 16 * kWindow + 16;
     // Who needs older ones finds them in the log.
     static constexpr std::size_t kMaxAborts = 256;
 
@@ -88,11 +88,8 @@ public:
     }
 
 private:
-    void forget_oldest();
-
     std::map<ProducerId, Producer> producers_;
     TransactionLedger transactions_;
-    ForgetQueue oldest_;
 };
 
 }  // namespace walrus::records

@@ -2,12 +2,6 @@
 
 #include <gtest/gtest.h>
 
-#include <algorithm>
-#include <functional>
-#include <map>
-#include <utility>
-#include <vector>
-
 #include "walrus/base/test_hex.h"
 
 namespace walrus::records {
@@ -71,67 +65,22 @@ TEST(ProducerTable, SequencesWrapAroundAtThirtyOneBits) {
     EXPECT_EQ(table.check(stamp(kLast + 1), 1).verdict, Verdict::kOutOfOrder);
 }
 
-TEST(ProducerTable, IsBoundedAndForgetsWhoWroteLongestAgo) {
+TEST(ProducerTable, OtherProducersNeverDisplaceAProducer) {
     ProducerTable table;
-    for (std::uint64_t i = 0; i <= ProducerTable::kMaxProducers; ++i) {
-        table.record({.id = 1 + i}, 1, Offset{i});
-    }
-    EXPECT_EQ(table.producers().size(), ProducerTable::kMaxProducers);
-    EXPECT_FALSE(table.producers().contains(1));
-    EXPECT_EQ(table.check({.id = 1, .first_sequence = 1}, 1).verdict, Verdict::kUnknownProducer);
+    for (std::uint64_t i = 0; i < 20'000; ++i) table.record({.id = 1 + i}, 1, Offset{i});
+    EXPECT_EQ(table.check({.id = 1}, 1).verdict, Verdict::kDuplicate);
 }
 
-// Replicas must forget the same, whatever they went through.
-TEST(ProducerTable, ForgetsInTheOrderOfTheLastWrites) {
-    constexpr std::uint64_t kIds = 19'997;  // A prime: squares go round irregularly.
+TEST(ProducerTable, AProducerTakesAtMostItsStatedSize) {
     ProducerTable table;
-    std::map<ProducerId, Offset> last;
-    for (std::uint64_t i = 0; i < 200'000; ++i) {
-        const ProducerId id = 1 + (i % 3 == 0 ? i : i * i) % kIds;
-        table.record({.id = id}, 1, Offset{i});
-        last[id] = Offset{i};
-        if (i % 30'000 == 0) table = *ProducerTable::decode(as_bytes(table.encode()));
-    }
-    std::vector<std::pair<Offset, ProducerId>> newest;
-    for (const auto& [id, offset] : last) newest.emplace_back(offset, id);
-    std::ranges::sort(newest, std::greater());
-    ASSERT_GT(newest.size(), ProducerTable::kMaxProducers);
-    ASSERT_EQ(table.producers().size(), ProducerTable::kMaxProducers);
-    for (std::size_t i = 0; i < ProducerTable::kMaxProducers; ++i)
-        ASSERT_TRUE(table.producers().contains(newest[i].second)) << i;
-}
-
-TEST(ForgetQueue, LooksAtTheWholeTableOnceForAsManyAsItHolds) {
-    constexpr std::uint64_t kHeld = 1'000;
-    std::map<ProducerId, Offset> table;
-    ForgetQueue queue;
-    int looks = 0;
-    for (std::uint64_t i = 0; i < 10 * kHeld; ++i) {
-        queue.wrote(Offset{i});
-        table[i] = Offset{i};
-        if (table.size() <= kHeld) continue;
-        const auto all = [&] {
-            ++looks;
-            std::vector<ForgetQueue::LastWrite> writes;
-            for (const auto& [id, offset] : table) writes.emplace_back(offset, id);
-            return writes;
-        };
-        const auto write = queue.take(all, [](const auto&) { return true; });
-        ASSERT_EQ(write.second, i - kHeld);
-        table.erase(write.second);
-    }
-    EXPECT_EQ(looks, 9);
-}
-
-TEST(ForgetQueue, WhoWroteSinceIsPassedOverAndWhatWasWrittenBeforeIsSeen) {
-    ForgetQueue queue;
-    const auto all = [] {
-        return std::vector<ForgetQueue::LastWrite>{{Offset{5}, 1}, {Offset{3}, 2}, {Offset{4}, 3}};
+    const auto add = [&](ProducerId id) {
+        for (std::uint32_t i = 0; i < 2 * ProducerTable::kWindow; ++i)
+            table.record({id, ProducerStamp::kTransactional, i}, 1, Offset{i});
+        table.expire(1, 1'000, Offset{100});
+        return table.encode().size();
     };
-    const auto but_two = [](const ForgetQueue::LastWrite& write) { return write.second != 2; };
-    EXPECT_EQ(queue.take(all, but_two).second, 3u);
-    queue.wrote(Offset{5});
-    EXPECT_EQ(queue.take(all, but_two).second, 3u) << "made anew";
+    const std::size_t one_bytes = add(1);
+    EXPECT_EQ(add(2) - one_bytes, ProducerTable::kEncodedProducerBytes);
 }
 
 TEST(ProducerTable, AProducerExpiresAfterItsLastCommittedBatch) {

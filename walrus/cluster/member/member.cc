@@ -105,6 +105,10 @@ cluster::NodeId ClusterMember::controller() const {
     return impl_->raft_->raft().leader();
 }
 
+const cluster::ProducerBudget* ClusterMember::producer_budget() const {
+    return impl_->options_.producer_budget.get();
+}
+
 bool ClusterMember::was_alone_at_start() const {
     return impl_->was_alone_at_start_;
 }

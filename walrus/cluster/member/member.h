@@ -25,6 +25,7 @@
 #include "walrus/cluster/member/shards/shard_link.h"
 #include "walrus/cluster/metadata/cluster_state.h"
 #include "walrus/cluster/segments/output.h"
+#include "walrus/cluster/segments/producer_limit.h"
 #include "walrus/cluster/segments/repair/options.h"
 #include "walrus/cluster/segments/send_window.h"
 #include "walrus/cluster/store/disk_budget.h"
@@ -69,9 +70,10 @@ struct MemberOptions {
     std::uint64_t read_ahead_bytes = 4 << 20;  // As in wal::Options.
     // Acknowledged batches that all leaders together keep for slow followers.  0: no limit.
     std::uint64_t max_follower_lag_bytes = 0;
-    std::uint32_t sort_percent = 10;          // As in wal::Options.
-    std::uint64_t rewrite_backlog_bytes = 0;  // As in wal::Options.
-    std::uint64_t sync_interval_ms = 200;     // For the durability class os-interval.
+    std::shared_ptr<cluster::ProducerBudget> producer_budget = {};  // All shards share it, if set.
+    std::uint32_t sort_percent = 10;                                // As in wal::Options.
+    std::uint64_t rewrite_backlog_bytes = 0;                        // As in wal::Options.
+    std::uint64_t sync_interval_ms = 200;  // For the durability class os-interval.
     wal::Backend backend = wal::Backend::kAuto;
     // With kInline everything that was submitted is made durable, on the loop, a post later: for
     // deterministic tests.
@@ -241,6 +243,7 @@ public:
     // kNoSpace: this broker has reached its limit of segment replicas in that durability class.
     Status check_replica_capacity(cluster::Durability durability) const;
     replica_store::ReplicaUsage replica_usage() const;
+    const cluster::ProducerBudget* producer_budget() const;  // It is null if there is none.
     // By the names of their classes, and "meta", that of the metadata.
     std::vector<std::pair<std::string, wal::Stats>> logs() const;
     std::size_t wal_count() const;     // Counts the WALs of all stores, but not the metadata log.

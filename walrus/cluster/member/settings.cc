@@ -108,6 +108,7 @@ cluster::SegmentNodeOptions segment_options(const MemberOptions& options, std::s
     cluster::SegmentNodeOptions node;
     node.id = options.id;
     node.producer_id_expiration_ms = options.producer_id_expiration_ms;
+    node.leader.producer_budget = options.producer_budget;
     // The shards of a broker share its connections.
     node.send_window = {options.send_window.min_bytes / shards,
                         options.send_window.max_bytes / shards};

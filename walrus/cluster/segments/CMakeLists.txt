@@ -10,13 +10,13 @@ set(cluster_segments_sources
   health/cluster_health.cc
   absent_followers.cc sealing/failovers.cc leader_catch_up.cc partition_window.cc
   node_lost_disk.cc node_power_failure.cc node_producers.cc node_replicas.cc producer_scan.cc
-  retired_replicas.cc
+  producer_limit.cc retired_replicas.cc
   leader_flow.cc send_window.cc segment_leader.cc segment_node.cc sealing/tail_copier.cc
   health/space_rollover.cc)
 
 walrus_room(cluster_segments
   HEADERS absent_followers.h balancing/balance.h sealing/failovers.h partition_window.h
-          producer_scan.h
+          producer_limit.h producer_scan.h
           retired_replicas.h health/cluster_health.h
           controller.h copy_proof.h read_rounds.h sealing/lost_ends.h message.h message_codec.h
           output.h
@@ -35,7 +35,7 @@ walrus_room(cluster_segments
           direct_append_test.cc rollover_test.cc segment_node_test.cc segment_protocol_test.cc
           sealing/tail_copier_test.cc testing/producer_scenario.cc testing/test_nodes.cc
           lag_limit_test.cc flow_control_test.cc balancing/balancing_test.cc
-          repair/repair_test.cc repair/planner_test.cc
+          producer_limit_test.cc repair/repair_test.cc repair/planner_test.cc
   TEST_DEPS walrus::testing
   FUZZERS command_fuzz.cc replica_fuzz.cc
 )

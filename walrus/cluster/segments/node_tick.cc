@@ -208,6 +208,7 @@ void SegmentNode::roll_over_if_due(Reign& reign, const Topic& topic, bool lacks_
         .opened_ms = last.opened_ms,
         .draining = self != nullptr && self->state == NodeState::kDraining,
         .replica_trouble = has_trouble || needs_other_copies,
+        .sheds_producers = leader.wants_to_shed_producers(),
     };
     SegmentLimits limits = topic.config.limits;
     limits.max_records = last.max_records;
@@ -230,6 +231,7 @@ void SegmentNode::roll_over_if_due(Reign& reign, const Topic& topic, bool lacks_
     // Whoever sets Kafka's segment.ms or segment.bytes does not expect leaders to move by it.  And
     // unless this broker's own replica is in trouble, another leader would be no better.
     const bool stays = reason == RolloverReason::kAge || reason == RolloverReason::kBytes ||
+                       reason == RolloverReason::kProducers ||
                        (reign.has_replica_trouble && !is_worth_rollover(reign, last, options_.id) &&
                         !(has_trouble && conditions_.is_sick(options_.id)) &&
                         !mutant_on(Mutant::kSickCountsAsHealthy));

@@ -87,6 +87,8 @@ enum class AppendOutcome : std::uint8_t {
     kTooLarge,        // It cannot fit into any segment of this topic.
     kOutOfOrder,      // An earlier batch of the producer is missing, says a confirmed leader.
     kProducerFenced,
+    kTooManyProducers,  // The producer is new, and a ProducerLimit is reached; nothing was
+                        // appended.
 };
 
 struct AppendDone {

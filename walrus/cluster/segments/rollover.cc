@@ -16,6 +16,7 @@ std::optional<RolloverReason> why_roll_over(const SegmentLimits& limits, const S
     const bool aged = limits.max_age_ms != 0 && usage.records > 0 && now_ms >= usage.opened_ms &&
                       now_ms - usage.opened_ms >= limits.max_age_ms;
     if (aged) return RolloverReason::kAge;
+    if (usage.sheds_producers) return RolloverReason::kProducers;
     return {};
 }
 

@@ -20,6 +20,7 @@ enum class RolloverReason : std::uint8_t {
     kRecords,
     kBytes,
     kAge,
+    kProducers,       // The replicas are to forget the producers that have expired.
     kDrain,           // The leader or a replica is to be emptied.
     kReplicaTrouble,  // A follower is dead or slow: the next segment gets a healthy set.
 };
@@ -30,6 +31,7 @@ struct SegmentUsage {
     std::uint64_t opened_ms = 0;
     bool draining = false;
     bool replica_trouble = false;
+    bool sheds_producers = false;
 };
 
 // Why the segment should be rolled over now, if it should.  Limits by bytes and age are goals; an

@@ -34,6 +34,7 @@ SegmentLeader::SegmentLeader(const LeaderOptions& options, TopicId topic, const 
             peers_.back().flow = windows->open_flow(replica.node, key_);
     }
     if (mutant_on(Mutant::kProducersForgotten)) producers_ = {};
+    producer_limit_.set_count(producers_.producers().size());
 }
 
 void SegmentLeader::finish(std::uint64_t request, AppendOutcome outcome,
@@ -84,9 +85,26 @@ bool SegmentLeader::admit(std::uint64_t request, const Batch& batch, Output& out
             return false;
         }
     }
+    if (exceeds_producer_limit(batch.producer)) {
+        producer_limit_.note_rejection();
+        return refuse(AppendOutcome::kTooManyProducers);
+    }
     full_ = full_ || !fits(segment_.max_records, end_.length, batch.records);
     const bool room = unacked_bytes_ < options_.max_unacked_bytes && !full_;
     return admitting_ && room ? true : refuse(AppendOutcome::kBusy);
+}
+
+bool SegmentLeader::exceeds_producer_limit(const ProducerStamp& stamp) const {
+    // During a rollover the batch waits for the next segment, which may have space.
+    return stamp.id != 0 && !stamp.is_marker() && admitting_ && producer_limit_.is_reached() &&
+           !producers_.producers().contains(stamp.id);
+}
+
+void SegmentLeader::record_producer(const Batch& batch, Offset offset) {
+    const std::size_t before = producers_.producers().size();
+    producers_.record(batch.producer, batch.records, offset);
+    if (producers_.producers().size() > before)
+        producer_limit_.set_count(producer_limit_.count() + 1);
 }
 
 void SegmentLeader::append(std::uint64_t request, Batch batch, Output& out) {
@@ -99,7 +117,7 @@ void SegmentLeader::append(std::uint64_t request, Batch batch, Output& out) {
     if (batch.data.size() + batch.preamble.size() > options_.max_batch_bytes)
         return finish(request, AppendOutcome::kTooLarge, {}, out);
     const Offset offset = segment_.base + end_.length;
-    producers_.record(batch.producer, batch.records, offset);
+    record_producer(batch, offset);
     const Mark before = end_;
     batch.data.sum();
     end_ = mark_after(before, batch);
@@ -117,7 +135,7 @@ std::optional<DirectAppend> SegmentLeader::plan_direct(const Batch& batch) const
         return {};
     const bool is_usual =
         batch.records > 0 && fits(segment_.max_records, end_.length, batch.records) &&
-        batch.data.size() <= options_.max_batch_bytes &&
+        batch.data.size() <= options_.max_batch_bytes && !exceeds_producer_limit(batch.producer) &&
         producers_.check(batch.producer, batch.records).verdict == ProducerTable::Verdict::kNew;
     if (!is_usual) return {};
     return DirectAppend{key_, segment_.base + end_.length, end_, mark_after(end_, batch)};
@@ -125,7 +143,7 @@ std::optional<DirectAppend> SegmentLeader::plan_direct(const Batch& batch) const
 
 void SegmentLeader::appended(const DirectAppend& direct, const Batch& batch) {
     WALRUS_ASSERT(direct.before.length == end_.length);
-    producers_.record(batch.producer, batch.records, direct.offset);
+    record_producer(batch, direct.offset);
     committed_ = end_ = direct.end;
     Peer& only = peers_.front();
     only.told = only.next = only.durable = end_.length;
@@ -338,10 +356,12 @@ void SegmentLeader::tick(Output& out, std::uint32_t ticks) {
 void SegmentLeader::expire_producers(std::uint64_t wall_ms, std::uint64_t expiration_ms) {
     // Kafka's default for producer.id.expiration.check.interval.ms.
     constexpr std::uint64_t kMaxIntervalMs = 600'000;
+    if (producer_limit_.is_near()) expiration_ms = std::min(expiration_ms, kProducerRetryMs);
     const std::uint64_t interval_ms = std::min(expiration_ms / 8, kMaxIntervalMs);
     if (wall_ms >= expiry_checked_ms_ && wall_ms - expiry_checked_ms_ < interval_ms) return;
     expiry_checked_ms_ = wall_ms;
     producers_.expire(wall_ms, expiration_ms, segment_.base + committed_.length);
+    if (end_.length == 0) producer_limit_.set_count(producers_.producers().size());
 }
 
 // A graceful seal fences nobody: once the leader may have proposed it, a round proves nothing.

@@ -18,6 +18,7 @@
 #include "walrus/cluster/metadata/metadata.h"
 #include "walrus/cluster/segments/lag_limit.h"
 #include "walrus/cluster/segments/output.h"
+#include "walrus/cluster/segments/producer_limit.h"
 #include "walrus/cluster/segments/read_rounds.h"
 #include "walrus/cluster/segments/send_window.h"
 #include "walrus/records/producer_table.h"
@@ -47,6 +48,7 @@ struct LeaderOptions {
     // Otherwise it counts as ReplicaTrouble::kFarBehind.
     std::uint64_t max_catch_up_bytes = std::uint64_t{64} << 20;
     std::uint32_t catch_up_ticks = 600;
+    std::shared_ptr<ProducerBudget> producer_budget = {};  // It may be null.
 };
 
 enum class ReplicaTrouble : std::uint8_t {
@@ -89,6 +91,10 @@ public:
     void tick(Output& out, std::uint32_t ticks = 1);
     // Expires idle producers (ProducerTable::expire) unless it has done so recently.
     void expire_producers(std::uint64_t wall_ms, std::uint64_t expiration_ms);
+    // Returns true if the segment should end, so that its replicas forget the expired producers.
+    bool wants_to_shed_producers() const {
+        return producer_limit_.wants_rollover(producers_.producers().size());
+    }
     // Nothing is under way, so nothing changes when time passes.
     bool is_at_rest() const;
 
@@ -183,6 +189,10 @@ private:
 
     // Answers everything that is not new; true: append it.
     bool admit(std::uint64_t request, const Batch& batch, Output& out);
+    // Returns true if the batch would add a producer to the table, although a limit is reached.
+    bool exceeds_producer_limit(const ProducerStamp& stamp) const;
+    // Adds an appended batch to the producer table.
+    void record_producer(const Batch& batch, Offset offset);
     void wait(const Pending& pending);
     void finish(std::uint64_t request, AppendOutcome outcome, std::optional<Offset> offset,
                 Output& out) const;
@@ -227,6 +237,7 @@ private:
     LagShare lag_{options_.lag_limit};  // The acknowledged part of the window.
     RingQueue<Pending> pending_;        // By the length that commits them.
     ProducerTable producers_;           // At end_.
+    ProducerLimit producer_limit_{options_.max_batch_bytes, options_.producer_budget};
     std::uint64_t expiry_checked_ms_ = 0;
     ReadRounds rounds_;
     std::uint64_t rounds_asked_ = 0;

@@ -37,6 +37,19 @@ void add_health_metrics(Exposition& out, const member::HealthReporter& health) {
             counters.replica_rollovers);
 }
 
+void add_producer_metrics(Exposition& out, const cluster::ProducerBudget& budget) {
+    out.one("walrus_producer_slots_used", kGauge,
+            "Number of idempotent producers in the partitions that this broker leads, without the "
+            "first 1,000 of each partition.",
+            budget.used_slots.load());
+    out.one("walrus_producer_slots_max", kGauge,
+            "Limit for walrus_producer_slots_used. It follows from memory_budget.", budget.slots);
+    out.one("walrus_producer_limit_rejections_total", kCounter,
+            "Number of batches of new idempotent producers that were rejected because a partition "
+            "or this broker had reached its limit of producers.",
+            budget.rejections.load());
+}
+
 void add_peer_metrics(Exposition& out, const net::PeerTransport& transport) {
     const net::PeerStats peers = transport.stats();
     out.one("walrus_peer_sent_frames_total", kCounter, "Number of messages sent to other brokers.",
@@ -119,6 +132,7 @@ std::string MemberAdmin::metrics(const ClusterFacts& facts) const {
     out.one("walrus_live_nodes", kGauge,
             "Number of brokers in the cluster that are up and serving.", facts.live_nodes);
     add_health_metrics(out, member_.health_report());
+    if (const auto* const budget = member_.producer_budget()) add_producer_metrics(out, *budget);
     out.one("walrus_segments", kGauge, "Number of segments of all partitions in the cluster.",
             facts.segments);
     out.one(

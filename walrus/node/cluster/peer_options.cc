@@ -67,6 +67,8 @@ member::MemberOptions member_options(const StorageParts& parts, const std::strin
     options.read_cache = parts.read_cache;
     options.read_ahead_bytes = parts.memory.read_ahead_bytes;
     options.max_follower_lag_bytes = parts.memory.follower_lag_bytes;
+    options.producer_budget =
+        std::make_shared<cluster::ProducerBudget>(parts.memory.producer_bytes);
     options.sort_percent = config.sort_percent;
     options.rewrite_backlog_bytes = config.wal_rewrite_backlog_bytes;
     options.sync_interval_ms = config.sync_interval_ms;

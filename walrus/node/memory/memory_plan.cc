@@ -51,7 +51,8 @@ FixedMemory size_fixed_memory(std::uint64_t budget_bytes) {
         .fine_time_index_bytes = std::min(budget_bytes / 512, mebibytes(32)),
         .compression_threads = static_cast<std::uint32_t>(
             std::clamp<std::uint64_t>(budget_bytes / mebibytes(512), 1, 8)),
-        .admin_buffer_bytes = std::min(budget_bytes / 32, mebibytes(256))};
+        .admin_buffer_bytes = std::min(budget_bytes / 32, mebibytes(256)),
+        .producer_bytes = budget_bytes / 8};
 }
 
 ObjectStoreMemory size_object_store_memory(std::uint64_t budget_bytes) {

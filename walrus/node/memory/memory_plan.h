@@ -20,6 +20,8 @@ struct FixedMemory {
     std::uint64_t fine_time_index_bytes = 32 << 20;
     std::uint32_t compression_threads = 8;  // The "decompression" reservation covers this many.
     std::uint64_t admin_buffer_bytes = 256 << 20;  // Requests and responses of the admin listener.
+    // The limit for idempotent producers.  It is rarely approached, so nothing is reserved for it.
+    std::uint64_t producer_bytes = UINT64_MAX;
 };
 FixedMemory size_fixed_memory(std::uint64_t budget_bytes);
 
