@@ -321,6 +321,7 @@ void ClusterMember::Impl::tick_cores(std::uint64_t wall_ms) {
     shards_->add_health(sum);
     segments_->set_broker_disk_status(sum.disk);
     segments_->set_voters(raft_->raft().conf().voters);
+    if (raft_->take_snapshot_progress()) segments_->note_snapshot_progress();
     segments_->tick(wall_ms);
     raft_->raft().set_unhealthy(node.health().unfit_controllers());
     health_reporter_->tick(sum.slowest_directory, sum.replica_rollovers);

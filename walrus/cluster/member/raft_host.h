@@ -73,6 +73,8 @@ public:
     const raft::Raft& raft() const { return *raft_; }
     const raft_storage::Storage& store() const { return *store_; }
     raft::Index applied_index() const { return applied_; }
+    // Returns true if this broker's loading of a snapshot has advanced since the last tick.
+    bool take_snapshot_progress() { return loader_->take_progress(); }
     std::uint64_t snapshots_taken() const { return taker_->snapshots_taken(); }
 
     // Something waits for the disk, with Threading::kInline for flush().  A batch that writes

@@ -81,6 +81,7 @@ public:
     const std::string& slowest_store() const { return slowest_->store().options().directory; }
     void set_broker_disk_status(cluster::DiskStatus worst) { node_->set_disk_status(worst); }
     void set_voters(const std::vector<cluster::NodeId>& voters) { node_->set_voters(voters); }
+    void note_snapshot_progress() { node_->note_snapshot_progress(); }
     void set_conditions(const cluster::BrokerConditions& all) { node_->set_conditions(all); }
     void report_disks(const cluster::DiskReport& report) { node_->report_disks(report); }
     // kCorruption: no message of `from`; it was dropped.

@@ -103,6 +103,7 @@ public:
     // The driver calls this on the main shard before each tick, with the worst of all its disks.
     void set_disk_status(DiskStatus status) { controller_.health().set_disk_status(status); }
     void set_voters(const std::vector<NodeId>& voters) { controller_.health().set_voters(voters); }
+    void note_snapshot_progress() { controller_.health().note_snapshot_progress(); }
     // The driver passes the main shard's ClusterHealth::conditions() to the other shards.
     void set_conditions(const BrokerConditions& conditions) { conditions_ = conditions; }
     // Sends this broker's report to all brokers.  The driver calls it on the main shard.

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "walrus/cluster/member/test_members.h"
+#include "walrus/cluster/segments/health/cluster_health.h"
 #include "walrus/testing/seed.h"
 
 namespace walrus::member {
@@ -101,6 +102,33 @@ TEST_F(MetadataLogTest, AForwardedProposalIsRepeatedIfItIsLostButNotIfItIsSlow) 
     ASSERT_TRUE(wait_for_results());
     members_.run_for(2'000);
     EXPECT_EQ(facts(at).applied_index, before + 2);
+}
+
+TEST_F(MetadataLogTest, ABrokerThatLoadsASnapshotIsNotCalledSick) {
+    members_.defaults().snapshot_entries = 20;
+    const auto job_ms = std::make_shared<std::uint64_t>(0);
+    members_.defaults().run_elsewhere = [this, job_ms](std::function<void()> job) {
+        members_.loop().after_ms(*job_ms, std::move(job));
+    };
+    start({1, 2, 3});
+    const cluster::NodeId leader = members_[1].controller();
+    const cluster::NodeId lagging = follower();
+    members_.kill(lagging);
+    for (std::uint64_t i = 0; i < 200; ++i) {
+        set_entry(leader, i, 20'000);
+        ASSERT_TRUE(wait_for_results());
+    }
+    // The controller reads each chunk in a job, so the transfer takes several seconds.
+    *job_ms = 300;
+    ASSERT_TRUE(members_.start(lagging));
+    const std::uint64_t began_ms = members_.loop().now_ms();
+    bool was_sick = false;
+    ASSERT_TRUE(members_.run_until([&] {
+        was_sick = was_sick || !members_[leader].health().sick().empty();
+        return members_.node(lagging).watcher->replaced > 0;
+    }));
+    EXPECT_GT(members_.loop().now_ms() - began_ms, 3'000U);
+    EXPECT_FALSE(was_sick);
 }
 
 TEST_F(MetadataLogTest, SnapshotsAreTakenSentAndInstalledWhileCommandsContinue) {

@@ -1,8 +1,11 @@
 #include "walrus/cluster/member/snapshots/snapshot_transfer.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <string>
 
+#include "walrus/base/log.h"
 #include "walrus/cluster/metadata/snapshot_codec.h"
 
 namespace walrus::member {
@@ -11,6 +14,9 @@ namespace {
 // A transfer counts as finished after this time without a read.  The time covers the follower's
 // decoding, after which the follower needs the entries that follow the snapshot.
 constexpr std::uint64_t kTransferIdleTicks = 200;
+// Syncing and decoding a snapshot counts as progress while it could still reach this rate, which is
+// about 2.5 MB/s.  A hung disk is therefore noticed.
+constexpr std::uint64_t kLoadBytesPerTick = 128 << 10;
 
 }  // namespace
 
@@ -47,6 +53,10 @@ void SnapshotSender::start_next() {
             parts_.raft.chunk_unavailable(read);
             continue;
         }
+        if (std::exchange(logged_[read.to], file.meta.index) != file.meta.index)
+            log(LogLevel::kInfo,
+                fmt::format("sending the metadata snapshot at index {} ({} bytes) to broker {}",
+                            file.meta.index, file.size_bytes, read.to));
         if (open_ == nullptr) open_ = std::make_shared<OpenFile>();
         is_reading_ = true;
         idle_ticks_ = 0;
@@ -89,6 +99,11 @@ Result<raft_storage::SnapshotBytes> SnapshotSender::read_from(
 Status SnapshotLoader::receive(const raft::SnapshotPiece& piece) {
     Status status;
     if (piece.offset == 0) {
+        if (std::exchange(logged_index_, piece.meta.index) != piece.meta.index)
+            log(LogLevel::kInfo,
+                fmt::format("receiving the metadata snapshot at index {} from the controller, "
+                            "because this broker has applied the metadata log only up to index {}",
+                            piece.meta.index, parts_.raft.log().applied_index()));
         // A receiver's destructor removes its unfinished file, which may be large.
         if (receiver_ != nullptr) parts_.jobs.discard(std::exchange(receiver_, nullptr));
         auto receiver = parts_.store.receive_snapshot(piece.meta);
@@ -103,8 +118,18 @@ Status SnapshotLoader::receive(const raft::SnapshotPiece& piece) {
         receiver_.reset();
         if (status.error().code != Errc::kNoSpace) return status;
     }
+    if (receiver_ != nullptr) {
+        received_bytes_ = piece.offset + piece.data.size();
+        progress_ticks_ = 1 + (piece.done ? received_bytes_ / kLoadBytesPerTick : 0);
+    }
     if (piece.done) finish(piece.meta);
     return {};
+}
+
+bool SnapshotLoader::take_progress() {
+    if (progress_ticks_ == 0) return false;
+    --progress_ticks_;
+    return true;
 }
 
 void SnapshotLoader::finish(const raft::SnapshotMeta& meta) {
@@ -122,6 +147,7 @@ void SnapshotLoader::finish(const raft::SnapshotMeta& meta) {
 }
 
 void SnapshotLoader::report(const raft::SnapshotMeta& meta, Result<Loaded> loaded) {
+    progress_ticks_ = 0;
     if (!loaded) {
         const Errc code = loaded.error().code;
         const bool is_retriable =
@@ -143,6 +169,8 @@ cluster::ClusterState SnapshotLoader::take_state() {
     WALRUS_ASSERT(state_.has_value());
     cluster::ClusterState state = *std::move(state_);
     state_.reset();
+    log(LogLevel::kInfo, fmt::format("installed the metadata snapshot at index {} ({} bytes)",
+                                     parts_.raft.log().snapshot().index, received_bytes_));
     return state;
 }
 

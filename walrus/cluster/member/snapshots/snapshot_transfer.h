@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -49,6 +50,7 @@ private:
     std::shared_ptr<OpenFile> open_;
     bool is_reading_ = false;
     std::uint64_t idle_ticks_ = 0;
+    std::map<raft::NodeId, raft::Index> logged_;  // The last snapshot logged for each follower.
 };
 
 // The follower's end.  Raft hears of a complete snapshot only after it is durable and decoded.
@@ -58,6 +60,8 @@ public:
 
     // Stores a chunk.  If the disk is full, the leader is asked to start again.
     Status receive(const raft::SnapshotPiece& piece);
+    // Returns true if a transfer has advanced since the last call.  It is called once in each tick.
+    bool take_progress();
     // Returns the state of the snapshot that Ready::install names.
     cluster::ClusterState take_state();
 
@@ -75,6 +79,10 @@ private:
     const SnapshotParts parts_;
     std::shared_ptr<raft_storage::SnapshotReceiver> receiver_;
     std::optional<cluster::ClusterState> state_;  // Accepted by Raft, and not installed yet.
+    raft::Index logged_index_ = 0;
+    std::uint64_t received_bytes_ = 0;
+    std::uint64_t progress_ticks_ =
+        0;  // The transfer counts as advancing for this many more ticks.
 };
 
 }  // namespace walrus::member

@@ -136,7 +136,8 @@ void ClusterHealth::observe_self(bool is_controller) {
         if (broker.report.applied_index > newest->applied_index) newest = &broker.report;
     }
     down_ticks_ = hears_any && std::ranges::count(newest->down, self_) > 0 ? down_ticks_ + 1 : 0;
-    report.stuck_ticks = metadata_stall_.tick(newest != &report, report.applied_index);
+    report.stuck_ticks =
+        metadata_stall_.tick(newest != &report, report.applied_index + snapshot_steps_);
     brokers_.at(self_).report = std::move(report);
 }
 

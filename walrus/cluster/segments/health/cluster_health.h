@@ -42,6 +42,8 @@ public:
     void set_disk_status(DiskStatus status) { disk_ = status; }
     // Until this is called, every broker counts as a Raft voter.
     void set_voters(const std::vector<NodeId>& voters) { voters_ = voters; }
+    // Records that this broker has received or decoded a further part of a metadata snapshot.
+    void note_snapshot_progress() { ++snapshot_steps_; }
     void on(NodeId from, const NodeHeartbeat& heartbeat);
     void on(NodeId from, HealthHeartbeat heartbeat);
     void on(NodeId from, DiskReport report) { disks_.set(from, std::move(report)); }
@@ -145,6 +147,7 @@ private:
     DiskStatus disk_;
     DiskReports disks_;
     StallTimer metadata_stall_;
+    std::uint64_t snapshot_steps_ = 0;
     std::uint64_t down_ticks_ = 0;
 };
 
