@@ -118,7 +118,7 @@ Result<harness::NodeLaunch> prepare_broker(const ServerKind& kind, const ServerS
         .ready_poll_ns = kListenPollNs};
     if (kind.brand == Brand::kWalrusd) {
         launch.arguments = walrusd_command(kind.options, spec);
-        // walrusd listens before it has recovered, and then prints that it is ready.
+        // walrusd prints its port when it is ready.
         launch.is_ready = [](const std::string& log) { return walrusd_kafka_port(log) != 0; };
         return launch;
     }

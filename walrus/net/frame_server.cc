@@ -52,7 +52,7 @@ public:
     std::uint16_t port() const override { return listener_->port(); }
     ServerStats stats() const override;
     Status set_tls(ServerTls tls) override;
-    void set_accepting(bool is_accepting) override { listener_->set_accepting(is_accepting); }
+    Status start_accepting() override;
     void set_rejecting(bool is_rejecting) override;
     void interrupt_clients() override;
     void shake_off() override;
@@ -115,13 +115,18 @@ ServerStats Server::stats() const {
 
 Status Server::listen() {
     WALRUS_RETURN_IF_ERROR(set_tls(options_.tls));
-    auto listener = Listener::open(
+    auto listener = Listener::bind(
         loop_, options_.name, options_.host, options_.port,
         [this, alive = std::weak_ptr(alive_)](tcp::socket socket, const std::string& from) {
             if (!alive.expired()) admit(std::move(socket), from);
         });
     if (!listener) return listener.error();
     listener_ = *std::move(listener);
+    return options_.starts_closed ? Status() : start_accepting();
+}
+
+Status Server::start_accepting() {
+    WALRUS_RETURN_IF_ERROR(listener_->listen());
     const MutexLock lock(shared_->mutex);
     shared_->listening_socket = listener_->descriptor();
     return {};

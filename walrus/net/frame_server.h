@@ -65,6 +65,8 @@ struct ServerOptions {
 
     // Each new connection goes to the loop with the fewest connections, and stays there.
     std::vector<ServerLoop> other_loops = {};
+    // The port is reserved, but connections are refused until FrameServer::start_accepting().
+    bool starts_closed = false;
 };
 
 // Counted since the start.
@@ -107,8 +109,9 @@ public:
     // could not be told from the beginning of TLS; nothing changes.
     virtual Status set_tls(ServerTls tls) = 0;
 
-    // While this is false, new connections wait in the kernel's backlog.  Open ones are served.
-    virtual void set_accepting(bool is_accepting) = 0;
+    // Opens a server with ServerOptions::starts_closed.  It must be called at most once, and before
+    // drain().  The errors are those of listen().
+    virtual Status start_accepting() = 0;
     // While this is true, every connection is closed immediately, without pending responses.
     virtual void set_rejecting(bool is_rejecting) = 0;
     // Shuts down the sockets of all connected and waiting clients.  Any thread may call it, so it

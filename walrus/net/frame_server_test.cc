@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <asio/ip/tcp.hpp>
 #include <future>
 #include <map>
 #include <string>
@@ -509,6 +510,25 @@ TEST_P(FrameServerTest, APortInUseIsBusy) {
         EXPECT_EQ(second.error().code, Errc::kBusy);
         EXPECT_NE(second.error().message.find(std::to_string(port_)), std::string::npos);
     });
+}
+
+TEST_P(FrameServerTest, AClosedServerKeepsItsPortAndRefusesConnections) {
+    serve({.starts_closed = true});
+    const auto try_connect = [&] {
+        asio::io_context context;
+        asio::ip::tcp::socket socket(context);
+        asio::error_code error;
+        socket.connect({asio::ip::address_v4::loopback(), port_}, error);
+        return error;
+    };
+    EXPECT_EQ(try_connect(), asio::error::connection_refused);
+    loop_.run([&] {
+        const auto second = FrameServer::listen(loop_.loop(), {.port = port_}, {});
+        ASSERT_FALSE(second);
+        EXPECT_EQ(second.error().code, Errc::kBusy);
+        EXPECT_TRUE(server_->start_accepting());
+    });
+    EXPECT_FALSE(try_connect());
 }
 
 TEST_P(FrameServerTest, AHostThatIsNotOursIsAnInvalidArgument) {

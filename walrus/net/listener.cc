@@ -29,6 +29,14 @@ std::string text_of(const tcp::endpoint& endpoint) {
 Result<std::shared_ptr<Listener>> Listener::open(AsioLoop& loop, std::string name,
                                                  const std::string& host, std::uint16_t port,
                                                  OnAccept on_accept) {
+    auto listener = bind(loop, std::move(name), host, port, std::move(on_accept));
+    if (listener) WALRUS_RETURN_IF_ERROR((*listener)->listen());
+    return listener;
+}
+
+Result<std::shared_ptr<Listener>> Listener::bind(AsioLoop& loop, std::string name,
+                                                 const std::string& host, std::uint16_t port,
+                                                 OnAccept on_accept) {
     asio::error_code error;
     tcp::resolver resolver(loop.context());
     const auto found = resolver.resolve(
@@ -38,32 +46,43 @@ Result<std::shared_ptr<Listener>> Listener::open(AsioLoop& loop, std::string nam
                      name + ": host '" + host + "': the DNS lookup failed: " + error.message()};
     Status status = Error{Errc::kInvalidArgument, name + ": host '" + host + "' has no address"};
     auto listener = std::make_shared<Listener>(loop, std::move(name), std::move(on_accept));
+    listener->address_ = fmt::format("{}:{}", host, port);
     for (const auto& entry : found) {
-        status = listener->listen_at(entry.endpoint(), host + ":" + std::to_string(port));
+        status = listener->bind_to(entry.endpoint());
         if (status) break;
     }
     if (!status) return status.error();
-    listener->wait();
     return listener;
 }
 
-Status Listener::listen_at(const tcp::endpoint& endpoint, const std::string& address) {
+Status Listener::bind_to(const tcp::endpoint& endpoint) {
     asio::error_code error;
     tcp::acceptor& acceptor = acceptor_.emplace(loop_.context());
     acceptor.open(endpoint.protocol(), error);
     // What an earlier process left in TIME_WAIT does not keep the port.
     if (!error) acceptor.set_option(tcp::acceptor::reuse_address(true), error);
     if (!error) acceptor.bind(endpoint, error);
-    if (!error) acceptor.listen(kBacklog, error);
+    // With that option, another socket could bind the same port until this one listens.
+    if (!error) acceptor.set_option(tcp::acceptor::reuse_address(false), error);
     if (!error) acceptor.non_blocking(true, error);
-    if (!error) {
-        port_ = acceptor.local_endpoint(error).port();
-        return {};
-    }
+    if (!error) port_ = acceptor.local_endpoint(error).port();
+    return error ? listen_error(error) : Status();
+}
+
+Status Listener::listen() {
+    asio::error_code error;
+    acceptor_->set_option(tcp::acceptor::reuse_address(true), error);
+    if (!error) acceptor_->listen(kBacklog, error);
+    if (error) return listen_error(error);
+    wait();
+    return {};
+}
+
+Error Listener::listen_error(const asio::error_code& error) const {
     const Errc code = error == asio::error::address_in_use ? Errc::kBusy
                       : error.value() == EADDRNOTAVAIL     ? Errc::kInvalidArgument
                                                            : Errc::kIo;
-    return Error{code, name_ + ": listen on " + address + ": " + error.message()};
+    return Error{code, name_ + ": listen on " + address_ + ": " + error.message()};
 }
 
 void Listener::wait() {
@@ -75,14 +94,7 @@ void Listener::wait() {
                           });
 }
 
-void Listener::set_accepting(bool is_accepting) {
-    is_accepting_ = is_accepting;
-    if (is_accepting && std::exchange(has_stopped_waiting_, false)) wait();
-}
-
 void Listener::accept_some() {
-    has_stopped_waiting_ = !is_accepting_;
-    if (has_stopped_waiting_) return;
     for (int i = 0; i < kAcceptsPerTurn && acceptor_; ++i) {
         asio::error_code error;
         tcp::endpoint from;

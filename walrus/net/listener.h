@@ -19,23 +19,29 @@ public:
     // Called for each connection, with where it comes from.
     using OnAccept = std::function<void(asio::ip::tcp::socket socket, std::string from)>;
 
-    // `name` says in messages whose port it is.  kBusy: the port is in use; kInvalidArgument: the
-    // host is not an address of this machine; kIo.
+    // Reserves the port.  The kernel refuses connections until listen() is called.  `name` says in
+    // messages whose port it is.  kBusy: the port is in use; kInvalidArgument: the host is not an
+    // address of this machine; kIo.
+    static Result<std::shared_ptr<Listener>> bind(AsioLoop& loop, std::string name,
+                                                  const std::string& host, std::uint16_t port,
+                                                  OnAccept on_accept);
+    // Starts accepting connections.  It must be called at most once, and before close().
+    Status listen();
+    // Calls bind() and listen().
     static Result<std::shared_ptr<Listener>> open(AsioLoop& loop, std::string name,
                                                   const std::string& host, std::uint16_t port,
                                                   OnAccept on_accept);
     std::uint16_t port() const { return port_; }
     // Returns the non-blocking listening socket, or -1 after close().
     int descriptor() { return acceptor_ ? acceptor_->native_handle() : -1; }
-    // While this is false, new connections wait in the kernel's backlog.
-    void set_accepting(bool is_accepting);
     void close();
 
     Listener(AsioLoop& loop, std::string name, OnAccept on_accept)
         : loop_(loop), name_(std::move(name)), on_accept_(std::move(on_accept)) {}
 
 private:
-    Status listen_at(const asio::ip::tcp::endpoint& endpoint, const std::string& address);
+    Status bind_to(const asio::ip::tcp::endpoint& endpoint);
+    Error listen_error(const asio::error_code& error) const;
     void wait();
     void accept_some();
     void tell_shortage(const std::string& cause);
@@ -45,8 +51,7 @@ private:
     const OnAccept on_accept_;
     std::optional<asio::ip::tcp::acceptor> acceptor_;  // Nothing: closed.
     std::uint16_t port_ = 0;
-    bool is_accepting_ = true;
-    bool has_stopped_waiting_ = false;  // A connection came while is_accepting_ was false.
+    std::string address_;  // As it was configured.
     TimerId pause_timer_ = 0;
     std::optional<std::uint64_t> told_shortage_ms_;
 };

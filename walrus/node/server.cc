@@ -39,8 +39,8 @@ namespace {
 // A producer with five requests in flight has come to wait for replies by then.
 constexpr std::uint64_t kFarewellMs = 50;
 constexpr std::uint64_t kWatchMs = 1000;
-// Clients wait this long for a starting broker to become ready.  After that the broker has probably
-// lost its quorum, and an error that says so helps them more than further waiting.
+// Admin requests wait this long for a starting broker to become ready.  After that the broker has
+// probably lost its quorum, and the operator needs the admin API to find that out.
 constexpr std::uint64_t kStartupWaitMs = 10'000;
 // Less room than for so many log files is little.
 constexpr std::uint64_t kFilesAhead = 4;
@@ -91,7 +91,10 @@ private:
     StorageParts storage_parts();
     std::string not_ready() const;
     void tell_ready();
-    // Serves the connections and admin requests that have been waiting since the start.
+    // Returns why the client listeners must stay closed, or "" if they can open.
+    std::string startup_obstacle() const;
+    Status accept_clients();
+    // Serves the admin requests that have been waiting since the start.
     void finish_startup();
     const DiskWatch& look_at_disk();
     void watch();
@@ -144,6 +147,7 @@ private:
     ReadyWatch ready_watch_;
     std::pair<std::string, DiskState> told_trouble_ = {"", DiskState::kRoom};
     net::TimerId watch_timer_ = 0;
+    bool has_accepted_clients_ = false;
     bool only_checks_ = false;
     std::size_t draining_ = 0;
     std::uint64_t shut_down_by_ms_ = 0;
@@ -151,7 +155,7 @@ private:
 };
 
 // The doors come first: clients are told the port that was found, and one in use is told at once.
-// Connections wait in the kernel's backlog until finish_startup().
+// Connections are refused until accept_clients(), so that clients try another broker.
 Status NodeServer::open() {
     admin_source_.started_ms = loop_.now_ms();
     memory_.start(platform_);
@@ -273,11 +277,11 @@ Result<OpenPort> NodeServer::open_door(net::ServerOptions options,
     const std::string name = options.name;
     const std::string host = options.host;
     if (only_checks_) options.port = 0;  // Whoever has it may keep it.
+    options.starts_closed = true;
     listener_tls_.push_back(options.tls);
     auto door = platform_.listen_for_clients(std::move(options), std::move(make_handler));
     if (!door) return door.error();
     doors_.push_back(*std::move(door));
-    doors_.back()->set_accepting(false);
     const OpenPort port{host, doors_.back()->port()};
     admin_source_.doors.push_back({name, port.text(), doors_.back().get()});
     return port;
@@ -460,7 +464,26 @@ void NodeServer::serve() {
 }
 
 std::string NodeServer::not_ready() const {
-    return fence_ && !fence_->reason().empty() ? fence_->reason() : storage_->not_ready();
+    if (has_accepted_clients_)
+        return fence_ && !fence_->reason().empty() ? fence_->reason() : storage_->not_ready();
+    const std::string obstacle = startup_obstacle();
+    return obstacle.empty() ? "this broker is opening its listeners" : obstacle;
+}
+
+// An operator may stop another broker as soon as this one is ready, and then needs its vote.
+std::string NodeServer::startup_obstacle() const {
+    std::string reason = storage_->not_ready();
+    if (reason.empty() && storage_->cluster_member().awaits_promotion())
+        return "this broker is waiting for the controller to make it a voter";
+    return reason;
+}
+
+Status NodeServer::accept_clients() {
+    for (const auto& door : doors_) WALRUS_RETURN_IF_ERROR(door->start_accepting());
+    has_accepted_clients_ = true;
+    fence_.emplace(ClientFence::Parts{platform_, storage_->cluster_member(), storage_->transport(),
+                                      doors_, config_.broker_session_timeout_ms});
+    return {};
 }
 
 void NodeServer::finish_startup() {
@@ -469,11 +492,6 @@ void NodeServer::finish_startup() {
         startup_timer_ = loop_.after_ms(kStartupWaitMs, [this] { finish_startup(); });
         return;
     }
-    if (!fence_)
-        fence_.emplace(ClientFence::Parts{platform_, storage_->cluster_member(),
-                                          storage_->transport(), doors_,
-                                          config_.broker_session_timeout_ms});
-    for (const auto& door : doors_) door->set_accepting(true);
     if (admin_ != nullptr) admin_->finish_startup();
 }
 
@@ -516,7 +534,7 @@ void NodeServer::tell_trouble() {
 // A cluster has nobody who tells that it can be used: it is looked at.
 void NodeServer::tell_ready() {
     constexpr std::uint64_t kLookMs = 10;
-    const std::string reason = storage_->not_ready();
+    const std::string reason = startup_obstacle();
     if (!reason.empty() || !ready_timer_was_set_) {
         ready_timer_was_set_ = true;
         ready_timer_ = loop_.after_ms(reason.empty() ? 0 : kLookMs, [this] {
@@ -527,6 +545,7 @@ void NodeServer::tell_ready() {
     }
     advertise();
     update_warnings();
+    if (const Status status = accept_clients(); !status) return events_.failed(status.error());
     finish_startup();
     events_.ready();
 }

@@ -5,6 +5,7 @@
 #include "walrus/cluster/member/disks/reserve_file.h"
 #include "walrus/cluster/member/member_impl.h"
 #include "walrus/cluster/member/settings.h"
+#include "walrus/cluster/member/voter_selection.h"
 
 namespace walrus::member {
 
@@ -107,6 +108,14 @@ cluster::NodeId ClusterMember::controller() const {
 
 const cluster::ProducerBudget* ClusterMember::producer_budget() const {
     return impl_->options_.producer_budget.get();
+}
+
+bool ClusterMember::awaits_promotion() const {
+    const raft::ConfState& conf = impl_->raft_->raft().conf_at(impl_->raft_->applied_index());
+    const cluster::NodeId id = impl_->options_.id;
+    if (conf.is_voter(id)) return false;
+    const auto step = VoterSelection(impl_->state_, controller()).next_step(conf, {&id, 1}, {}, 0);
+    return step && step->kind == raft::ConfChangeKind::kAddVoter;
 }
 
 bool ClusterMember::was_alone_at_start() const {

@@ -201,6 +201,8 @@ public:
     // Returns the brokers for which is_lagging() is true with any leader.
     std::vector<cluster::NodeId> lagging_followers() const;
     bool was_alone_at_start() const;
+    // Returns true if the controller is going to make this broker a voter, until that is committed.
+    bool awaits_promotion() const;
     // Returns the Raft term in which this broker is the controller, or one that it never leads.
     std::uint64_t controller_term() const;
     // Like propose(), but the command is never applied after a command of a later controller.

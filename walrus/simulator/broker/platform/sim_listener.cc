@@ -26,11 +26,11 @@ SimListener::~SimListener() {
 
 std::shared_ptr<SimConnection> SimListener::connect(const PeerNetwork& network,
                                                     std::string certified_name) {
-    if (is_rejecting_) return nullptr;
+    if (!is_accepting_ || is_rejecting_) return nullptr;
     std::erase_if(connections_, [](const auto& each) { return each->has_ended(); });
     connections_.push_back(std::make_shared<SimConnection>(context_, network, options_.length_order,
                                                            std::move(certified_name)));
-    set_accepting(is_accepting_);
+    connections_.back()->accept(context_.pick(loops_));
     return connections_.back();
 }
 
@@ -38,11 +38,9 @@ void SimListener::sever(bool resets) {
     for (const auto& connection : connections_) connection->sever(resets);
 }
 
-void SimListener::set_accepting(bool is_accepting) {
-    is_accepting_ = is_accepting;
-    for (const auto& connection : connections_)
-        if (is_accepting && connection->loop() == nullptr)
-            connection->accept(context_.pick(loops_));
+Status SimListener::start_accepting() {
+    is_accepting_ = true;
+    return {};
 }
 
 void SimListener::set_rejecting(bool is_rejecting) {

@@ -26,7 +26,7 @@ public:
     std::uint16_t port() const override { return options_.port; }
     net::ServerStats stats() const override { return {.connections = connections_.size()}; }
     Status set_tls(net::ServerTls /*tls*/) override { return {}; }
-    void set_accepting(bool is_accepting) override;
+    Status start_accepting() override;
     void set_rejecting(bool is_rejecting) override;
     void interrupt_clients() override { sever(true); }
     void shake_off() override;
@@ -39,7 +39,7 @@ private:
     const net::ServerOptions options_;
     std::vector<net::ServerLoop> loops_ = options_.other_loops;
     std::vector<std::shared_ptr<SimConnection>> connections_;
-    bool is_accepting_ = true;
+    bool is_accepting_ = !options_.starts_closed;
     bool is_rejecting_ = false;
 };
 
