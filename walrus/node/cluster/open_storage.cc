@@ -2,36 +2,52 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "walrus/base/log.h"
 #include "walrus/cluster/member/joining/claims.h"
 #include "walrus/cluster/member/member.h"
 #include "walrus/node/cluster/peer_options.h"
+#include "walrus/node/config/listener_security.h"
 
 namespace walrus::node {
 namespace {
 
+// A broker on the same host dials a port that refuses connections at least every 100 ms.
+constexpr std::uint64_t kLoopbackWaitMs = 250;
+
 bool is_reached_by_others(const Config& config) {
     return !is_loopback(config.raft_host) ||
            (config.client_port && !is_loopback(config.client_host)) ||
-           (config.kafka_port && !is_loopback(config.kafka_host));
+           (config.kafka_port && !is_loopback(config.kafka_host)) ||
+           std::ranges::any_of(valid_listeners(config), [](const kafka::Listener& listener) {
+               return !is_loopback(listener.host);
+           });
+}
+
+// Returns how long a broker with an empty disk listens for a cluster that expects it.
+std::uint64_t claim_wait_ms(const Config& config) {
+    if (is_reached_by_others(config)) return config.first_start_wait_ms;
+    // No cluster can expect a broker at a port that is chosen at random.
+    return config.raft_port == 0 ? 0 : std::min(config.first_start_wait_ms, kLoopbackWaitMs);
 }
 
 // Whether somebody asks to join meanwhile.  On a loop of its own, as a join.
 Result<bool> listen_for_claims(const StorageParts& parts) {
     const Config& config = parts.config;
-    if (config.first_start_wait_ms == 0 || !is_reached_by_others(config)) return false;
+    const std::uint64_t wait_ms = claim_wait_ms(config);
+    if (wait_ms == 0) return false;
     const std::unique_ptr<StartupLoop> startup = parts.platform.make_startup_loop();
     net::Loop& loop = startup->loop();
     const auto transport = parts.platform.listen_for_peers(loop, {}, transport_options(config));
     if (!transport) return false;  // Who needs the port says so when it opens it.
-    log(LogLevel::kInfo,
+    log(is_reached_by_others(config) ? LogLevel::kInfo : LogLevel::kDebug,
         fmt::format("the data directory is empty; listening at {} for {} ms in case an existing "
                     "cluster expects this broker (first_start_wait_ms)",
-                    (*transport)->address(), config.first_start_wait_ms));
+                    (*transport)->address(), wait_ms));
     Result<bool> is_wanted = false;
-    member::listen_first(loop, **transport, (*transport)->address(), config.first_start_wait_ms,
+    member::listen_first(loop, **transport, (*transport)->address(), wait_ms,
                          [&](Result<bool> result) {
                              is_wanted = std::move(result);
                              startup->stop();

@@ -525,9 +525,9 @@ std::vector<Setting> cluster_settings() {
             "first_start_wait_ms",
             "With an empty data directory, wait this many milliseconds for an existing cluster to "
             "contact this broker before creating a new cluster. This detects a lost or unmounted "
-            "disk. Applies only with seeds, or if the peer, Kafka or text listener is bound to a "
-            "non-loopback "
-            "address. 0 disables the wait."),
+            "disk. Without seeds, a broker whose peer, Kafka and text listeners are all on "
+            "loopback "
+            "waits at most 250 ms. 0 disables the wait."),
         number<&C::broker_session_timeout_ms, 500, 600'000>(
             "broker_session_timeout_ms",
             "A broker is marked down, and its partitions fail over, after it has sent no heartbeat "

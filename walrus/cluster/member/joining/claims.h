@@ -10,8 +10,8 @@
 //      again.
 //   3. Who joined, was joined, was started with data or has served for ten minutes stays, and logs
 //      the claim: nobody can know what it has acknowledged.
-//   4. Who is to begin on an empty disk and can be reached from other machines first listens for a
-//      claim for some seconds.
+//   4. A broker that is to create a cluster on an empty disk first listens for a claim: for some
+//      seconds if other hosts can reach it, and otherwise for a few dials.
 //   5. Who was told of peers begins nothing without them.
 #pragma once
 
