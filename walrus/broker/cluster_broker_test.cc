@@ -227,6 +227,27 @@ TEST_F(ClusterBrokerTest, ASlowForwardDoesNotEndTheForwardingForAProducerWithout
     EXPECT_EQ(outcomes, std::vector(2, AppendOutcome::kAppended));
 }
 
+TEST_F(ClusterBrokerTest, ANewLeaderThatHasNotHeardOfItsElectionDoesNotRejectABatch) {
+    make();
+    const cluster::NodeId former = world_.controller();
+    const cluster::NodeId first = world_.leader("t");
+    cluster::NodeId next = former % 3 + 1;
+    if (next == first) next = next % 3 + 1;
+    ASSERT_TRUE(world_.transfer(former, "t", former));
+    world_.run_for(1'000);
+    world_.network().cut(former, next);
+    world_.member(former).operate(
+        {.kind = member::OperationKind::kTransferTopic, .node = next, .topic = "t"}, 20'000,
+        [](const Result<std::string>&) {});
+    ASSERT_TRUE(world_.run_until([&] { return std::cmp_equal(info(former).leader, next); }));
+    ASSERT_FALSE(world_.partition(next, "t")->is_led_here());
+    std::optional<AppendResult> result;
+    world_.produce_later(next, "t", {"a"}, {}, [&](const auto& done) { result = done; });
+    world_.network().heal_all();
+    ASSERT_TRUE(world_.run_until([&] { return result.has_value(); }));
+    EXPECT_EQ(result->outcome, AppendOutcome::kAppended);
+}
+
 TEST_F(ClusterBrokerTest, ABrokerIsANewcomerFromItsJoinAndNotFromTheFirstQuestion) {
     make();
     world_.run_for(331'000);

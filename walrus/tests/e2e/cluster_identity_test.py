@@ -90,9 +90,14 @@ class LostDisk(IdentityTest):
         self.assertIn(f"cluster remove {number}", text)
         self.assertIn("--join 127.0.0.1:", text)
         self.assertIn("give it another --raft-port", text)
-        # It does not try its luck a second time, whoever is there then.
-        again = self.refused(78, *self.at(number, *flags))
-        self.assertIn("to start anyway, remove " + self.node_dir(number), again)
+        self.assertFalse(os.path.exists(self.node_dir(number)), "it has created a cluster")
+
+    def test_a_cluster_that_was_created_before_the_claim_does_not_start_again(self) -> None:
+        self.three()
+        self.lose_disk(2)
+        flags = self.at(2, "--first-start-wait-ms=0")
+        self.assertIn("to be its broker 2", self.refused(78, *flags))
+        self.assertIn("to start anyway, remove " + self.node_dir(2), self.refused(78, *flags))
 
     def test_with_join_in_its_file_it_is_told_the_same_by_the_cluster(self) -> None:
         self.three()
@@ -146,7 +151,7 @@ class MixedUp(IdentityTest):
         self.nodes.pop(2).kill()
         other = os.path.join(self.directory, "other")
         result = run_walrusd(f"--data-dir={other}", *ANY_PORTS, *SMALL,
-                             f"--raft-port={self.peer_ports[2]}")
+                             "--first-start-wait-ms=0", f"--raft-port={self.peer_ports[2]}")
         self.assertEqual(result.returncode, 78, result.stderr)
         server = self.start_at(other, f"--raft-port={free_port()}")
         self.assertEqual(server.get("/readyz"), "ok\n")

@@ -234,7 +234,7 @@ class TooFewNodes(RefusalTest):
         with error.exception as answer:
             return json.loads(answer.read())["checks"]["cluster"]
 
-    def test_a_node_that_starts_alone_answers_while_it_waits(self) -> None:
+    def test_a_node_that_starts_alone_refuses_clients_while_it_waits(self) -> None:
         self.three()
         with self.nodes[1].text_client() as client:
             self.assertEqual(client.ask("REGISTER logs"), "OK")
@@ -244,16 +244,13 @@ class TooFewNodes(RefusalTest):
         door = free_port()
         one = self.nodes[1] = self.start("--node-id=1", f"--client-port={door}", *SMALL,
                                          f"--raft-port={self.peer_ports[1]}", wait=False)
-        until("its door", lambda: self.is_open(door))
-        client = TextClient(f"127.0.0.1:{door}")
-        self.assertIn("ERR forward append failed", client.ask("PUT logs refused"))
-        client.close()
+        one.wait_for_log("the broker is not ready: no controller is known")
+        self.assertFalse(self.is_open(door))
         self.node(2)  # It is ready when there are two, and so is the first.
         one.wait_until_ready()
         with one.text_client() as client:
             self.put(client, "logs", "after")
-        values = self.read_all(1, "logs")
-        self.assertEqual([value for value in values if value != "refused"], ["before", "after"])
+        self.assertEqual(self.read_all(1, "logs"), ["before", "after"])
 
     def is_open(self, port: int) -> bool:
         try:

@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
-"""A request that reaches a starting broker waits until the broker can serve it."""
+"""A starting broker refuses clients until it can serve them, and admin changes wait."""
 
 import http.client
+import json
 import os
 import select
 import socket
@@ -9,7 +10,7 @@ import struct
 import unittest
 
 from lib.kafka_wire import METADATA, Answer, Wire, metadata, request
-from lib.one_and_three import SMALL, run_tests, start_cluster
+from lib.one_and_three import SMALL, TOLERATE_PAUSES, run_tests, start_cluster
 from lib.ports import free_port
 from lib.text_client import TextClient
 from lib.waiting import PATIENCE_S, until
@@ -34,16 +35,18 @@ class EarlyRequests(unittest.TestCase):
         connection.request(method, path, b"" if method == "POST" else None)
         return connection
 
-    def send_at_every_listener(self) -> None:
-        # The admin listener is the last to open.
-        until("the listeners", lambda: is_listening(self.ports["admin"]))
-        self.text = self.enterContext(TextClient(f"127.0.0.1:{self.ports['client']}"))
-        self.text.send("REGISTER early")
-        self.kafka = self.enterContext(Wire(f"127.0.0.1:{self.ports['kafka']}"))
-        self.kafka.send(request(METADATA, 4, metadata("created")))
+    def send_admin_change(self) -> None:
+        until("the admin listener", lambda: is_listening(self.ports["admin"]))
         self.change = self.admin("POST", "/v1/repair")
 
     def assert_all_succeed(self) -> None:
+        """Sends a request to each client listener as soon as that accepts a connection."""
+        until("the text listener", lambda: is_listening(self.ports["client"]))
+        self.text = self.enterContext(TextClient(f"127.0.0.1:{self.ports['client']}"))
+        self.text.send("REGISTER early")
+        until("the Kafka listener", lambda: is_listening(self.ports["kafka"]))
+        self.kafka = self.enterContext(Wire(f"127.0.0.1:{self.ports['kafka']}"))
+        self.kafka.send(request(METADATA, 4, metadata("created")))
         self.assertEqual(self.text.receive(), b"OK")
         response = self.kafka.receive()
         brokers = Answer(response[4:]).take("i")
@@ -57,7 +60,7 @@ class EarlyRequests(unittest.TestCase):
         for _ in range(3):
             server = Walrusd(os.environ["WALRUSD"], *SMALL, *self.flags, wait=False)
             try:
-                self.send_at_every_listener()
+                self.send_admin_change()
                 self.assert_all_succeed()
             finally:
                 server.close()
@@ -71,17 +74,28 @@ class EarlyRequests(unittest.TestCase):
             server.kill()
         servers[0].flags += self.flags
         servers[0].start(wait=False)
-        self.send_at_every_listener()
+        self.send_admin_change()
         topics = self.admin("GET", "/v1/topics")
         # Health checks and diagnostics do not wait.
         for path, status in (("/livez", 200), ("/readyz", 503), ("/metrics", 200)):
             self.assertEqual(self.admin("GET", path).getresponse().status, status, path)
-        waiting = [self.text.socket, self.kafka.socket, self.change.sock, topics.sock]
+        self.assertFalse(is_listening(self.ports["client"]) or is_listening(self.ports["kafka"]))
+        waiting = [self.change.sock, topics.sock]
         self.assertEqual(select.select(waiting, [], [], 0)[0], [], "a response came too early")
         for server in servers[1:]:
             server.start(wait=False)
         self.assert_all_succeed()
         self.assertEqual(topics.getresponse().status, 200)
+
+    def test_a_joining_broker_is_ready_once_it_votes_or_needs_no_vote(self) -> None:
+        first = free_port()
+        for number in range(1, 7):
+            server = Walrusd(os.environ["WALRUSD"], *SMALL, TOLERATE_PAUSES, f"--node-id={number}",
+                             *([f"--raft-port={first}"] if number == 1 else
+                               ["--raft-port=0", f"--join=127.0.0.1:{first}"]))
+            self.addCleanup(server.close)
+            voters = json.loads(server.get("/v1/cluster"))["metadata"]["voters"]
+            self.assertEqual(voters, list(range(1, min(number, 5) + 1)))
 
 
 if __name__ == "__main__":

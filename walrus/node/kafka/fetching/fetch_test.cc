@@ -93,6 +93,56 @@ TEST_F(FetchTest, TheBytesOfAllPartitionsAreLimitedTogetherAndTheFirstBatchIsGiv
     EXPECT_EQ(part(response, 1).high_watermark, 2) << "who gets nothing still learns the end";
 }
 
+// Two followers acknowledge each record while the leader's disk is still writing it.
+class SlowLeaderFetchTest : public FetchTest {
+protected:
+    SlowLeaderFetchTest() {
+        add_broker();
+        add_broker();
+        await([&](const broker::StatusCallback& done) {
+            broker.create_topic({"r", 1, 3, {{"walrus.durability", "disk"}}, {{1, 2, 3}}}, false,
+                                done);
+        });
+        produce("r", {"first"});
+        advance_ms(1'000);
+    }
+    void produce_ahead_of_the_leader(std::uint64_t disk_latency_ms) {
+        host.platform().disk_delay().set(disk_latency_ms);
+        produce("r", {"second"});
+        ASSERT_EQ(broker.find("r", 0)->info().high_watermark, Offset{1});
+    }
+};
+
+TEST_F(SlowLeaderFetchTest, AFetchWaitsForAnAcknowledgedRecord) {
+    produce_ahead_of_the_leader(100);
+    const FetchResponse older = fetch_without_waiting(fetch_request("r", 0));
+    EXPECT_EQ(values(part(older)), Values{"first"});
+    EXPECT_EQ(part(older).high_watermark, 2);
+    EXPECT_EQ(part(older).last_stable_offset, 2);
+    FetchRequest request = fetch_request("r", 1);
+    request.min_bytes = 0;
+    request.isolation_level = 1;
+    EXPECT_EQ(values(part(fetch(request))), Values{"second"});
+}
+
+TEST_F(SlowLeaderFetchTest, AnIdleSessionLearnsOfAnAcknowledgedRecord) {
+    FetchRequest request = fetch_request("r", 1);
+    request.session_epoch = 0;
+    request.session_id = fetch(request).session_id;
+    ASSERT_NE(request.session_id, 0);
+    produce_ahead_of_the_leader(100);
+    request.session_epoch = 1;
+    request.topics.clear();
+    EXPECT_EQ(values(part(fetch(request))), Values{"second"});
+}
+
+TEST_F(SlowLeaderFetchTest, AFetchThatOutwaitsTheLeadersDiskStillReportsTheRecord) {
+    produce_ahead_of_the_leader(800);
+    const FetchResponse response = fetch(fetch_request("r", 1));
+    EXPECT_EQ(values(part(response)), Values{});
+    EXPECT_EQ(part(response).high_watermark, 2);
+}
+
 // --- waiting ---
 
 TEST_F(FetchTest, AtTheEndARequestWaitsForTheNextRecord) {

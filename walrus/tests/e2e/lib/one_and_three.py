@@ -33,9 +33,9 @@ TOLERATE_PAUSES = "--broker-session-timeout-ms=10000"
 
 
 def await_voters(controller: Walrusd, count: int, timeout_s: float = 3) -> None:
-    """Gives the controller time to promote new brokers, which report ready while still learners.
+    """Waits until this broker knows of `count` voters.  Older releases are ready before they vote.
 
-    This is not an assertion: some tests protect the admin API or prevent a promotion on purpose.
+    This is not an assertion, because some tests protect the admin API.
     """
     with contextlib.suppress(AssertionError, OSError, ValueError, http.client.HTTPException):
         until(f"{count} voters",

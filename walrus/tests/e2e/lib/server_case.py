@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from lib.catching_up import KCAT_FROM_START
-from lib.one_and_three import SMALL, await_voters
+from lib.one_and_three import SMALL
 from lib.ports import free_port
 from lib.text_client import TextClient
 from lib.waiting import PATIENCE_S, until
@@ -52,19 +52,15 @@ class ClusterCase(ServerCase):
 
     def node(self, number: int, *flags: str) -> Walrusd:
         """Starts or restarts a broker.  Node 1 creates the cluster, and the others join it."""
-        is_third = number not in self.nodes and len(self.nodes) == 2 and 1 in self.nodes
         port = self.peer_ports.setdefault(number, free_port())
         entry = "--bootstrap" if number == 1 else f"--join=127.0.0.1:{self.peer_ports[1]}"
         self.nodes[number] = self.start(f"--node-id={number}", f"--raft-port={port}", entry,
                                         *SMALL, *self.node_flags, *flags)
-        if is_third:
-            await_voters(self.nodes[1], 3)
         return self.nodes[number]
 
     def three(self) -> None:
         for number in (1, 2, 3):
             self.node(number)
-        await_voters(self.nodes[1], 3, PATIENCE_S)
 
     def refused(self, code: int, *flags: str) -> str:
         """Runs a broker that must exit with `code`, and returns its standard error."""
