@@ -77,9 +77,11 @@ class Broker(NamedTuple):
         response.string()
         return response.integer(2), response.string()
 
-    def topic_configs(self, topic: str) -> list[TopicConfig]:
+    def topic_configs(self, topic: str, *names: str) -> list[TopicConfig]:
+        """Describes the named configs, or all listed ones."""
         body = struct.pack(">ib", 1, TOPIC_RESOURCE) + kafka_string(topic)
-        response = self.request(DESCRIBE_CONFIGS, 3, body + struct.pack(">i??", -1, False, True))
+        body += struct.pack(">i", len(names) or -1) + b"".join(map(kafka_string, names))
+        response = self.request(DESCRIBE_CONFIGS, 3, body + struct.pack(">??", False, True))
         error, message = response.integer(2), response.string()
         if error:
             raise DocsError(f"DescribeConfigs of {topic} failed with error {error}: {message}")

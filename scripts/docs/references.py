@@ -174,7 +174,8 @@ def has_effect(broker: Broker, config: TopicConfig) -> bool:
 
 def topic_configs_page(broker: Broker) -> str:
     broker.create_topic("defaults", {})
-    configs = sorted(broker.topic_configs("defaults"))
+    configs = sorted(broker.topic_configs("defaults")
+                     + broker.topic_configs("defaults", "walrus.replication.factor"))
     described = tomllib.loads(DESCRIPTIONS.read_text())
     effective = {config.name for config in configs if has_effect(broker, config)}
     actual = {"effective": effective, "ignored": {config.name for config in configs} - effective}

@@ -13,6 +13,7 @@
 #include "walrus/broker/topics/topic_admin.h"
 #include "walrus/broker/topics/topic_names.h"
 #include "walrus/cluster/metadata/racks.h"
+#include "walrus/cluster/metadata/topics/partition_config.h"
 #include "walrus/records/batch_check.h"
 #include "walrus/records/record_batch.h"
 
@@ -331,6 +332,7 @@ ClusterDescription ClusterBroker::cluster() const {
         address.is_fenced =
             !node.serves() || (controller == cluster::kNobody && core_.member->is_unreachable(id));
         address.is_in_metadata = node.serves() || went_lately(id);
+        address.is_draining = node.state == cluster::NodeState::kDraining;
     }
     cluster.metadata = std::move(log);
     return cluster;
@@ -353,6 +355,7 @@ Result<TopicDescription> ClusterBroker::describe(std::string_view name) const {
     description.spec.name = found->first;
     description.spec.partitions = static_cast<std::uint32_t>(partitions.count);
     description.spec.replication_factor = first->config.replication_factor;
+    description.spec.has_target_factor = cluster::target_factor(first->config) != 0;
     description.spec.configs = core_.configs.describe(first->config);
     for (std::size_t i = 0; i < partitions.count; ++i)
         description.partitions.push_back(partitions.by_index[i]->describe());

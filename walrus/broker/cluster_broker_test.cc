@@ -400,7 +400,9 @@ TEST_F(ClusterBrokerTest, AnAppendThatADeadLeaderMayHaveTakenIsNotCalledRefused)
 }
 
 TEST_F(ClusterBrokerTest, SegmentsEndWhileAProducerWritesAndNothingIsLost) {
-    make(3, {.name = "t", .replication_factor = 2, .configs = {{"walrus.segment.records", "5"}}});
+    make(3, {.name = "t",
+             .replication_factor = 2,
+             .configs = {{"walrus.segment.records", "5"}, {"walrus.leader.rotation", "replicas"}}});
     std::vector<std::string> written;
     for (int i = 0; i < 23; ++i) {
         written.push_back("record " + std::to_string(i));

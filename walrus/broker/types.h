@@ -57,6 +57,8 @@ struct TopicSpec {
     // The nodes of the last so many partitions, as in Assignment.
     std::vector<std::vector<BrokerId>> assignments = {};
     bool is_text_topic = false;  // A client of the text protocol creates it.
+    // Only descriptions set this.  The replication factor follows the default as brokers join.
+    bool has_target_factor = false;
 };
 
 // What shall be different about a topic.
@@ -130,6 +132,7 @@ struct BrokerAddress {
     std::optional<std::string> rack = {};
     bool is_fenced = false;      // The broker is down.
     bool is_in_metadata = true;  // A Metadata response lists it.
+    bool is_draining = false;    // The broker gets no new replicas.
 };
 
 // Returns the address of a broker that advertises "HOST:PORT" or "[HOST]:PORT".

@@ -7,6 +7,7 @@
 
 #include "walrus/cluster/metadata/placement.h"
 #include "walrus/cluster/metadata/reassignment.h"
+#include "walrus/cluster/metadata/topics/partition_config.h"
 
 namespace walrus::broker {
 namespace {
@@ -118,7 +119,8 @@ bool can_open_segment(const Core& core, const cluster::TopicConfig& config) {
         return entry.second.state == cluster::NodeState::kLive &&
                !core.member->is_unreachable(entry.first);
     };
-    return std::ranges::count_if(core.state().data().nodes, is_candidate) >= config.min_ack &&
+    return std::ranges::count_if(core.state().data().nodes, is_candidate) >=
+               cluster::required_in_sync(config) &&
            has_raft_quorum(core);
 }
 
@@ -164,7 +166,8 @@ void describe_replicas(const Core& core, const cluster::Topic& partition,
 bool is_durable_enough(const cluster::Topic& partition) {
     const cluster::Segment& last = partition.last();
     const cluster::TopicConfig& config = partition.config;
-    return last.durability >= config.durability && last.ack_quorum >= config.min_ack &&
+    return last.durability >= config.durability &&
+           last.ack_quorum >= cluster::required_in_sync(config) &&
            last.ack_quorum >= std::min<std::size_t>(config.ack_quorum, last.replicas.size());
 }
 
@@ -173,7 +176,8 @@ Status check_min_in_sync(const Core& core, const cluster::Topic& partition) {
     const auto available = std::ranges::count_if(
         last.replicas,
         [&](const cluster::ReplicaId& replica) { return is_available(core, replica); });
-    const std::uint32_t required = std::max(partition.config.min_ack, last.ack_quorum);
+    const std::uint32_t minimum = cluster::required_in_sync(partition.config);
+    const std::uint32_t required = std::max(minimum, last.ack_quorum);
     if ((available >= required && is_durable_enough(partition)) ||
         can_open_segment(core, partition.config))
         return {};
@@ -181,7 +185,7 @@ Status check_min_in_sync(const Core& core, const cluster::Topic& partition) {
         Errc::kResourceExhausted,
         fmt::format("not enough replicas: partition {} has {} in-sync replicas and a write "
                     "requires {} (min.insync.replicas is {}); nothing was appended",
-                    partition.name, available, required, partition.config.min_ack)};
+                    partition.name, available, required, minimum)};
 }
 
 bool lacks_brokers(const Core& core, const cluster::TopicConfig& config) {
@@ -189,7 +193,8 @@ bool lacks_brokers(const Core& core, const cluster::TopicConfig& config) {
         return entry.second.state != cluster::NodeState::kRemoved &&
                !core.member->is_unreachable(entry.first);
     };
-    return std::ranges::count_if(core.state().data().nodes, is_reachable) < config.min_ack ||
+    return std::ranges::count_if(core.state().data().nodes, is_reachable) <
+               cluster::required_in_sync(config) ||
            !has_raft_quorum(core);
 }
 

@@ -46,6 +46,27 @@ TEST_F(Restore, RecordsOffsetsAndConfigsReturnAndTheLogContinues) {
     EXPECT_EQ(next->offsets_.back(), 76);
 }
 
+TEST_F(Restore, AnExplicitMinInsyncReplicasBindsWritesWhileOneBrokerServesReads) {
+    old_.make("strict", {{"min.insync.replicas", "2"}});
+    old_.make("plain");
+    old_.fill("strict", 1);
+    ASSERT_NE(old_.checkpoint(), 0U);
+
+    World world(2);
+    world.broker_options = bucket_.options(kOnlyOnRequestMs);
+    world.restore = RestoreRequest{.owner = 1};
+    world.make(1);
+    world.run_for(5'000);
+    EXPECT_EQ(world.consume("strict").size(), 1U);
+    EXPECT_TRUE(world.produce(1, "plain", {"accepted"}).status);
+    EXPECT_FALSE(world.produce(1, "strict", {"rejected"}).status);
+    EXPECT_FALSE(world.put(1, "strict", "rejected"));
+
+    world.make(2);
+    EXPECT_TRUE(world.produce(world.leader("strict"), "strict", {"accepted"}).status);
+    EXPECT_EQ(world.member(1).state().find_topic("strict")->last().ack_quorum, 2U);
+}
+
 TEST_F(Restore, AnOpenTransactionIsAbortedAndThoseAroundItAreWhole) {
     old_.make("a");
     old_.make("b");

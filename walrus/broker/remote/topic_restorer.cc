@@ -12,6 +12,7 @@
 #include "walrus/broker/remote/upkeep/suspect_objects.h"
 #include "walrus/broker/topics/topic_admin.h"
 #include "walrus/broker/topics/topic_config_table.h"
+#include "walrus/cluster/metadata/leader_rotation.h"
 #include "walrus/cluster/metadata/share_state.h"
 #include "walrus/cluster/metadata/topics/partition_config.h"
 
@@ -29,7 +30,11 @@ Result<TopicSpec> restored_spec(const Core& core, const TopicAdmin& admin,
         return std::ranges::count(request.configs, name, &ConfigEntry::name) > 0;
     };
     const bool keeps_replication = !is_replaced(kReplicationConfig);
-    if (keeps_replication) spec.replication_factor = config.replication_factor;
+    if (keeps_replication && cluster::target_factor(config) == 0)
+        spec.replication_factor = config.replication_factor;
+    spec.is_text_topic =
+        cluster::stored_value(config, cluster::kDefaultRotationSetting).value_or("cluster") ==
+        "cluster";
     const Result<TopicSpec> fresh =
         admin.resolve({spec.name, spec.partitions, spec.replication_factor});
     if (!fresh && keeps_replication && admin.resolve({spec.name, spec.partitions}))
@@ -38,19 +43,16 @@ Result<TopicSpec> restored_spec(const Core& core, const TopicAdmin& admin,
                                  fresh.error().message, kReplicationConfig)};
     if (!fresh) return fresh.error();
     for (const ConfigEntry& entry : core.configs.describe(config)) {
-        if (is_replaced(entry.name) || entry.name == kReplicationConfig ||
-            entry.name.ends_with(".throttled.replicas"))
-            continue;
-        const auto own = config.settings.find(entry.name);
+        if (is_replaced(entry.name) || entry.name.ends_with(".throttled.replicas")) continue;
         const auto now = std::ranges::find(fresh->configs, entry.name, &ConfigEntry::name);
-        // The quorums in force may have been lowered by a recovery.
-        if (entry.name == "min.insync.replicas" || entry.name == "walrus.ack.quorum") {
-            if (keeps_replication && own != config.settings.end())
-                spec.configs.push_back({entry.name, own->second});
-        } else if (!entry.is_default ||
-                   (now != fresh->configs.end() && now->value != entry.value)) {
+        // A quorum that nothing has set is derived again, because a recovery may have lowered it.
+        const bool is_derived =
+            entry.name == cluster::kLeaderRotationConfig ||
+            ((entry.name == "min.insync.replicas" || entry.name == "walrus.ack.quorum") &&
+             (!keeps_replication || !cluster::stored_value(config, entry.name)));
+        if (!entry.is_default ||
+            (!is_derived && now != fresh->configs.end() && now->value != entry.value))
             spec.configs.push_back({entry.name, entry.value});
-        }
     }
     std::string ends;
     for (const CheckpointPartition& each : stored.partitions)

@@ -28,6 +28,7 @@ member::PartitionHost& World::host(cluster::NodeId id, cluster::TopicId partitio
 
 void World::make(std::size_t count) {
     for (cluster::NodeId id = 1; id <= count; ++id) {
+        if (nodes_.contains(id)) continue;
         enter(id);
         start(id);
     }

@@ -41,7 +41,7 @@ public:
     // It applies from the next start().  The environment variable WALRUS_SHARDS sets the default.
     member::ShardOptions shards = default_shards();
 
-    // Nodes 1 to `count`, all live and voting.
+    // Nodes 1 to `count`, all live and voting.  A later call adds the missing ones.
     void make(std::size_t count);
     void start(cluster::NodeId id);
     // The process dies; callbacks that wait are told kClosed.

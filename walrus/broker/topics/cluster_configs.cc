@@ -14,12 +14,6 @@
 
 namespace walrus::broker {
 
-struct ClusterConfigs::Draft {
-    cluster::TopicConfig config;
-    std::optional<std::uint32_t> ack_quorum = {};
-    std::optional<std::uint32_t> min_in_sync = {};
-};
-
 namespace {
 
 constexpr std::string_view kNever = kNeverConfig;
@@ -33,6 +27,9 @@ constexpr std::string_view kDurability = "walrus.durability";
 constexpr std::string_view kTimestampType = "message.timestamp.type";
 // A key of TopicConfig::settings that is not a config.  Earlier releases preserve and ignore it.
 constexpr std::string_view kTimestampLimitMark = "/timestamp-limit";
+// The metadata reads remote.storage.enable only from a topic's own settings, so a default is copied
+// there.  This key holds the copied value until a request names the config.
+constexpr const char* kInheritedTieringMark = "/tiering-default";
 // The stored form of segment.ms=-1 in topic_defaults, because a stored 0 selects seven days.
 constexpr std::uint64_t kUnlimitedAgeMs = INT64_MAX;
 
@@ -106,7 +103,54 @@ void widen_long_throttle_lists(cluster::TopicConfig& config) {
         if (name.ends_with(".replication.throttled.replicas") && !value.empty()) value = "*";
 }
 
+std::optional<std::string_view> own_value(const cluster::TopicConfig& config,
+                                          std::string_view name) {
+    const auto found = config.settings.find(std::string(name));
+    if (found == config.settings.end()) return std::nullopt;
+    return found->second;
+}
+
+// Returns true if a request has named this config.
+bool is_override(const cluster::TopicConfig& config, std::string_view name) {
+    const auto own = own_value(config, name);
+    return own && (name != cluster::kRemoteStorageConfig ||
+                   own != own_value(config, kInheritedTieringMark));
+}
+
+// Applies a valid replication factor that a request names.
+void set_replication_factor(cluster::TopicConfig& config, const std::string& value) {
+    config.settings[cluster::kReplicationFactorSetting] = value;
+    config.settings.erase(cluster::kTargetFactorSetting);
+    const auto factor = static_cast<std::uint32_t>(*config_number(value));
+    if (factor == config.replication_factor) return;
+    config.replication_factor = factor;
+    config.assigned.clear();
+    cluster::set_reassignment(config, {});
+    config.settings.erase(cluster::kOriginalMinInSyncSetting);
+}
+
+std::int64_t number_or_zero(std::optional<std::string_view> text) {
+    return config_number(text.value_or("")).value_or(0);
+}
+
 }  // namespace
+
+Status check_quorums(const cluster::TopicConfig& config, std::uint32_t replication_factor) {
+    for (const std::string_view name : {kMinInSync, kAckQuorum})
+        if (const std::int64_t value = number_or_zero(own_value(config, name));
+            value > replication_factor)
+            return Error{Errc::kInvalidArgument,
+                         fmt::format("config {}: {} cannot be met with replication factor {}; "
+                                     "lower the config, or use more replicas",
+                                     name, value, replication_factor)};
+    const std::int64_t quorum = number_or_zero(own_value(config, kAckQuorum));
+    const std::uint32_t minimum = std::min(cluster::required_in_sync(config), replication_factor);
+    if (quorum == 0 || quorum >= minimum) return {};
+    return Error{Errc::kInvalidArgument,
+                 fmt::format("config {}: {} is less than {}, which is {}; change or delete one of "
+                             "the two configs",
+                             kAckQuorum, quorum, kMinInSync, minimum)};
+}
 
 void enable_default_timestamp_limit(cluster::TopicConfig& config) {
     config.settings[std::string(kTimestampLimitMark)] = "1";
@@ -148,13 +192,7 @@ ClusterConfigs ClusterConfigs::with_defaults(std::string_view inherited) const {
 
 Result<cluster::TopicConfig> ClusterConfigs::inheriting(cluster::TopicConfig config,
                                                         const std::string& inherited) const {
-    const auto changes = [&](std::string_view name) {
-        return !config.settings.contains(std::string(name)) &&
-               default_of(config, name) != cluster::default_in(inherited, name);
-    };
-    const bool changes_quorums = changes(kMinInSync) || changes(kAckQuorum);
     config.settings[cluster::kDefaultsSetting] = inherited;
-    if (changes_quorums) cluster::derive_quorums(config);
     // The values of these configs are also stored in fields.
     std::vector<ConfigEntry> resets;
     for (const char* name : {"max.message.bytes", "message.timestamp.type", "segment.bytes",
@@ -180,19 +218,18 @@ Result<ClusterConfigs> ClusterConfigs::make(const Limits& limits,
     }
     const auto tried = configs.defaults(static_cast<std::uint32_t>(kReplicas));
     if (!tried) return tried.error();
+    cluster::TopicConfig strictest = *tried;
+    if (const auto quorum = configs.default_of({}, kAckQuorum))
+        strictest.settings[std::string(kAckQuorum)] = *quorum;
+    WALRUS_RETURN_IF_ERROR(check_quorums(strictest, strictest.replication_factor));
     return configs;
 }
 
-Status ClusterConfigs::set(Draft& draft, const ConfigEntry& entry) const {
+Status ClusterConfigs::set(cluster::TopicConfig& config, const ConfigEntry& entry) {
     WALRUS_RETURN_IF_ERROR(check(entry));
     if (entry.is_default) return {};
     const std::int64_t value = config_number(entry.value).value_or(0);
-    cluster::TopicConfig& config = draft.config;
     if (std::uint64_t* field = limit_field(config, entry.name)) *field = limit(value);
-    if (entry.name == kMinInSync)
-        draft.min_in_sync =
-            static_cast<std::uint32_t>(std::min<std::int64_t>(value, config.replication_factor));
-    if (entry.name == kAckQuorum) draft.ack_quorum = static_cast<std::uint32_t>(value);
     if (entry.name == "walrus.reclaim.read") config.retention.reclaim_read = entry.value == "true";
     if (entry.name == kTimestampType) config.append_time = entry.value == "LogAppendTime";
     if (entry.name == kMessageBytesConfig)
@@ -200,26 +237,35 @@ Status ClusterConfigs::set(Draft& draft, const ConfigEntry& entry) const {
     return {};
 }
 
-Result<cluster::TopicConfig> ClusterConfigs::with_quorums(const Draft& draft) {
-    cluster::TopicConfig config = draft.config;
-    const std::uint32_t majority = config.replication_factor / 2 + 1;
-    config.ack_quorum =
-        draft.ack_quorum.value_or(std::max(majority, draft.min_in_sync.value_or(0)));
-    config.min_ack = draft.min_in_sync.value_or(std::min(majority, config.ack_quorum));
-    if (const char* fault = cluster::fault_of(config))
-        return Error{
-            Errc::kInvalidArgument,
-            fmt::format("invalid topic configuration: {} (replication factor {}, {} {}, {} {})",
-                        fault, config.replication_factor, kAckQuorum, config.ack_quorum, kMinInSync,
-                        config.min_ack)};
-    return config;
+void ClusterConfigs::derive_quorums(cluster::TopicConfig& config) const {
+    const auto value = [&](std::string_view name) {
+        const auto own = own_value(config, name);
+        return own ? own : default_of(config, name);
+    };
+    const cluster::Quorums quorums =
+        cluster::quorums_for(config.replication_factor, value(kAckQuorum), value(kMinInSync));
+    config.ack_quorum = quorums.ack_quorum;
+    // After a recovery, min_ack stays low until the controller has enough brokers to raise it.
+    const auto original = config.settings.find(cluster::kOriginalMinInSyncSetting);
+    if (original != config.settings.end() && config.min_ack < quorums.min_ack) {
+        original->second = std::to_string(quorums.min_ack);
+        return;
+    }
+    config.settings.erase(cluster::kOriginalMinInSyncSetting);
+    config.min_ack = quorums.min_ack;
+}
+
+void ClusterConfigs::inherit_remote_storage(cluster::TopicConfig& config) const {
+    if (const auto value = default_of(config, cluster::kRemoteStorageConfig)) {
+        config.settings[cluster::kRemoteStorageConfig] = *value;
+        config.settings[kInheritedTieringMark] = *value;
+    }
 }
 
 // The compaction lags are compared only when one of them changes, because earlier releases stored
 // any pair.
-Result<cluster::TopicConfig> ClusterConfigs::finish(Draft draft,
+Result<cluster::TopicConfig> ClusterConfigs::finish(cluster::TopicConfig config,
                                                     const std::vector<ConfigEntry>& changes) const {
-    cluster::TopicConfig& config = draft.config;
     widen_long_throttle_lists(config);
     if (!allows_deletion(config))
         config.retention = {.reclaim_read = config.retention.reclaim_read};
@@ -233,7 +279,10 @@ Result<cluster::TopicConfig> ClusterConfigs::finish(Draft draft,
                 fmt::format("config {}: {} must not be greater than {}, which is {}",
                             kMinCompactionLagConfig, min_lag, kMaxCompactionLagConfig, max_lag)};
     }
-    return with_quorums(draft);
+    derive_quorums(config);
+    if (const char* fault = cluster::fault_of(config))
+        return Error{Errc::kInvalidArgument, fmt::format("invalid topic configuration: {}", fault)};
+    return config;
 }
 
 bool ClusterConfigs::allows_deletion(const cluster::TopicConfig& config) const {
@@ -241,6 +290,7 @@ bool ClusterConfigs::allows_deletion(const cluster::TopicConfig& config) const {
 }
 
 cluster::TopicConfig ClusterConfigs::with_cleanup_defaults(cluster::TopicConfig config) const {
+    if (config.settings.contains(cluster::kDefaultsSetting)) return config;
     std::string overflow = ";";
     for (const char* name : {"cleanup.policy", "delete.retention.ms", "min.compaction.lag.ms"}) {
         const std::optional<std::string_view> value = default_of(config, name);
@@ -249,8 +299,8 @@ cluster::TopicConfig ClusterConfigs::with_cleanup_defaults(cluster::TopicConfig 
         config.settings.erase(name);
         overflow += fmt::format("{}={};", name, *value);
     }
-    // The inherited defaults do not count towards the limit.  A topic that has them keeps them.
-    if (overflow.size() > 1) config.settings.try_emplace(cluster::kDefaultsSetting, overflow);
+    // The inherited defaults do not count towards the limit.
+    if (overflow.size() > 1) config.settings[cluster::kDefaultsSetting] = overflow;
     return config;
 }
 
@@ -290,31 +340,31 @@ std::string ClusterConfigs::setting(const cluster::TopicConfig& config,
 }
 
 // What was set for it, or else the standard.
-void ClusterConfigs::restore_retention(Draft& draft, const cluster::TopicConfig& standard) const {
+void ClusterConfigs::restore_retention(cluster::TopicConfig& config,
+                                       const cluster::TopicConfig& standard) const {
     for (const char* name : {"retention.bytes", "retention.ms", "walrus.retention.records"}) {
-        const auto set = draft.config.settings.find(name);
-        *limit_field(draft.config, name) = limit(*config_number(
-            set == draft.config.settings.end() ? value_of(standard, name) : set->second));
+        const auto set = config.settings.find(name);
+        *limit_field(config, name) = limit(
+            *config_number(set == config.settings.end() ? value_of(standard, name) : set->second));
     }
 }
 
 // Defaults that ask for more copies than a topic has are cut to those.  The retention limits are
 // filled in even if the default cleanup.policy does not use them.
 Result<cluster::TopicConfig> ClusterConfigs::defaults(std::uint32_t replication_factor) const {
-    Draft draft;
-    draft.config.replication_factor = replication_factor;
-    draft.config.retention.max_age_ms = kWeekMs;
+    cluster::TopicConfig config;
+    config.replication_factor = replication_factor;
+    config.retention.max_age_ms = kWeekMs;
     for (const ConfigEntry& entry : changed_) {
-        WALRUS_RETURN_IF_ERROR(set(draft, entry));
-        if (entry.name == "segment.ms" && draft.config.limits.max_age_ms == 0)
-            draft.config.limits.max_age_ms = kUnlimitedAgeMs;
-        if (entry.name == kDurability) draft.config.durability = parse_durability(entry.value);
+        WALRUS_RETURN_IF_ERROR(set(config, entry));
+        if (entry.name == "segment.ms" && config.limits.max_age_ms == 0)
+            config.limits.max_age_ms = kUnlimitedAgeMs;
+        if (entry.name == kDurability) config.durability = parse_durability(entry.value);
         if (entry.name.starts_with("flush.") && entry.value != kNever)
-            draft.config.durability = cluster::Durability::kDisk;
+            config.durability = cluster::Durability::kDisk;
     }
-    if (draft.ack_quorum) draft.ack_quorum = std::min(*draft.ack_quorum, replication_factor);
-    if (draft.min_in_sync) draft.min_in_sync = std::min(*draft.min_in_sync, replication_factor);
-    return with_quorums(draft);
+    derive_quorums(config);
+    return config;
 }
 
 Result<cluster::TopicConfig> ClusterConfigs::defaults_of(const cluster::TopicConfig& config,
@@ -341,98 +391,91 @@ Result<cluster::TopicConfig> ClusterConfigs::of_new_topic(
                             replication_factor, entry.name, entry.value)};
         replication_factor = asked;
     }
-    if (replication_factor == 0 && replication_factor_ != 0)
-        replication_factor = std::min(replication_factor_, std::max(nodes, 1U));
-    if (replication_factor == 0) replication_factor = std::min(kUsualReplicas, std::max(nodes, 1U));
+    const bool is_named = replication_factor != 0;
+    if (!is_named) replication_factor = replication_factor_;
+    const bool is_built_in = replication_factor == 0;
+    if (is_built_in) replication_factor = std::clamp(nodes, 1U, kUsualReplicas);
     if (replication_factor > nodes)
         return Error{Errc::kInvalidArgument,
-                     fmt::format("cannot use replication factor {}: the cluster has {} brokers",
+                     fmt::format("cannot use replication factor {}: the cluster has {} brokers "
+                                 "that can take replicas; add or undrain brokers, or choose a "
+                                 "lower factor",
                                  replication_factor, nodes)};
+    auto config = created(replication_factor, is_built_in ? kUsualReplicas : 0, entries);
+    if (!config) return config;
+    WALRUS_RETURN_IF_ERROR(check_quorums(*config, replication_factor));
+    // As in Kafka, a request may choose fewer replicas than the default of min.insync.replicas.
+    const std::int64_t minimum = number_or_zero(default_of(*config, kMinInSync));
+    if (!is_named && !is_override(*config, kMinInSync) && minimum > replication_factor)
+        return Error{Errc::kInvalidArgument,
+                     fmt::format("cannot meet the default min.insync.replicas={} with the default "
+                                 "replication factor {} on {} brokers; add brokers, or choose the "
+                                 "topic's replication factor",
+                                 minimum, replication_factor, nodes)};
+    return config;
+}
+
+Result<cluster::TopicConfig> ClusterConfigs::of_adopted_topic(
+    const std::vector<ConfigEntry>& configs) const {
+    return created(1, replication_factor_ != 0 ? replication_factor_ : kUsualReplicas,
+                   canonical_configs(configs));
+}
+
+Result<cluster::TopicConfig> ClusterConfigs::created(
+    std::uint32_t replication_factor, std::uint32_t target_factor,
+    const std::vector<ConfigEntry>& entries) const {
     Result<cluster::TopicConfig> config = defaults(replication_factor);
     if (!config) return config;
-    Draft draft{.config = *config};
-    // The metadata must know this config, so its default applies only to new topics.
-    if (const auto value = default_of(draft.config, cluster::kRemoteStorageConfig))
-        draft.config.settings[cluster::kRemoteStorageConfig] = *value;
-    if (has_entry(changed_, kAckQuorum)) draft.ack_quorum = config->ack_quorum;
-    if (has_entry(changed_, kMinInSync)) draft.min_in_sync = config->min_ack;
     for (const ConfigEntry& entry : entries) {
-        WALRUS_RETURN_IF_ERROR(set(draft, entry));
-        if (!entry.is_default) draft.config.settings[entry.name] = entry.value;
+        WALRUS_RETURN_IF_ERROR(set(*config, entry));
+        if (!entry.is_default) config->settings[entry.name] = entry.value;
     }
-    draft.config.durability = durability_of(draft.config, config->durability);
-    return finish(std::move(draft), configs);
+    if (!is_override(*config, cluster::kRemoteStorageConfig)) inherit_remote_storage(*config);
+    if (target_factor > replication_factor)
+        config->settings[cluster::kTargetFactorSetting] = std::to_string(target_factor);
+    config->durability = durability_of(*config, config->durability);
+    return finish(*std::move(config), entries);
 }
 
-void ClusterConfigs::set_default_rotation(cluster::TopicConfig& config, bool is_text_topic) const {
-    if (const auto value = default_of(config, cluster::kLeaderRotationConfig))
-        config.settings[cluster::kDefaultRotationSetting] = *value;
-    else if (!is_text_topic)
-        config.settings[cluster::kDefaultRotationSetting] = "replicas";
-}
-
-// What was not said of the quorums follows from the copies.
-ClusterConfigs::Draft ClusterConfigs::with_copies(const cluster::TopicConfig& config,
-                                                  const cluster::TopicConfig& standard) const {
-    Draft draft{.config = config, .ack_quorum = config.ack_quorum, .min_in_sync = config.min_ack};
-    const std::uint32_t copies = standard.replication_factor;
-    if (copies == config.replication_factor) return draft;
-    draft.config.replication_factor = copies;
-    draft.config.assigned.clear();
-    cluster::set_reassignment(draft.config, {});
-    const auto said = [&](std::string_view name, std::uint32_t usual) {
-        const auto set = config.settings.find(std::string(name));
-        if (set != config.settings.end()) {
-            const std::int64_t value = config_number(set->second).value_or(copies);
-            return std::optional(static_cast<std::uint32_t>(std::min<std::int64_t>(value, copies)));
-        }
-        return default_of(config, name) ? std::optional(usual) : std::nullopt;
-    };
-    draft.ack_quorum = said(kAckQuorum, standard.ack_quorum);
-    draft.min_in_sync = said(kMinInSync, standard.min_ack);
-    return draft;
+std::string_view ClusterConfigs::default_rotation(bool is_text_topic) const {
+    return default_of({}, cluster::kLeaderRotationConfig)
+        .value_or(is_text_topic ? "cluster" : "off");
 }
 
 Result<cluster::TopicConfig> ClusterConfigs::changed(
     const cluster::TopicConfig& config, const std::vector<ConfigEntry>& changes) const {
-    const std::vector<ConfigEntry> entries = canonical_configs(changes);
-    std::uint32_t copies = config.replication_factor;
-    for (const ConfigEntry& change : entries) {
-        if (change.name != kReplicationConfig || change.is_default) continue;
-        WALRUS_RETURN_IF_ERROR(check(change));
-        copies = static_cast<std::uint32_t>(*config_number(change.value));
-    }
-    const auto standard = defaults_of(config, copies);
+    const auto standard = defaults_of(config, config.replication_factor);
     if (!standard) return standard.error();
-    Draft draft = with_copies(config, *standard);
-    // An operator's new value replaces the one from before a recovery.
-    if (has_entry(changes, kMinInSync) || copies != config.replication_factor)
-        draft.config.settings.erase(cluster::kOriginalMinInSyncSetting);
-    for (const ConfigEntry& change : entries) {
-        ConfigEntry entry = change;
-        if (entry.is_default) {
-            WALRUS_RETURN_IF_ERROR(check(entry));
-            entry.value = value_of(*standard, entry.name);
-            entry.is_default = false;
+    cluster::TopicConfig next = config;
+    for (const ConfigEntry& change : canonical_configs(changes)) {
+        WALRUS_RETURN_IF_ERROR(check(change));
+        if (change.name == kReplicationConfig) {
+            if (!change.is_default) set_replication_factor(next, change.value);
+            continue;
         }
-        WALRUS_RETURN_IF_ERROR(set(draft, entry));
-        if (change.is_default && entry.name == "segment.ms")
-            draft.config.limits.max_age_ms = standard->limits.max_age_ms;
-        const bool was_set = draft.config.settings.erase(entry.name) > 0;
-        if (!change.is_default) draft.config.settings[entry.name] = entry.value;
-        const bool says_durability = entry.name == kDurability || entry.name.starts_with("flush.");
+        const bool was_set = is_override(next, change.name);
+        if (change.name == cluster::kRemoteStorageConfig) {
+            if (change.is_default && !was_set) continue;
+            next.settings.erase(kInheritedTieringMark);
+        }
+        WALRUS_RETURN_IF_ERROR(set(
+            next,
+            {change.name, change.is_default ? value_of(*standard, change.name) : change.value}));
+        if (change.is_default) {
+            next.settings.erase(change.name);
+            if (change.name == "segment.ms") next.limits.max_age_ms = standard->limits.max_age_ms;
+            if (change.name == cluster::kRemoteStorageConfig) inherit_remote_storage(next);
+        } else {
+            next.settings[change.name] = change.value;
+        }
+        const bool says_durability =
+            change.name == kDurability || change.name.starts_with("flush.");
         if (says_durability && (was_set || !change.is_default))
-            draft.config.durability = durability_of(draft.config, standard->durability);
+            next.durability = durability_of(next, standard->durability);
     }
     if (!allows_deletion(config) || config.settings.contains(cluster::kDefaultsSetting))
-        restore_retention(draft, *standard);
-    // Who asks for more copies that count means that so many make a batch durable, too.
-    if (has_entry(changes, kMinInSync) && !has_entry(changes, kAckQuorum) && draft.ack_quorum)
-        draft.ack_quorum = std::max(*draft.ack_quorum, *draft.min_in_sync);
-    if (const auto stored = draft.config.settings.find(std::string(kAckQuorum));
-        stored != draft.config.settings.end() && config_number(stored->second) < draft.ack_quorum)
-        stored->second = std::to_string(*draft.ack_quorum);
-    return finish(std::move(draft), changes);
+        restore_retention(next, *standard);
+    return finish(std::move(next), changes);
 }
 
 std::string ClusterConfigs::value_of(const cluster::TopicConfig& config,
@@ -457,7 +500,7 @@ std::string ClusterConfigs::value_of(const cluster::TopicConfig& config,
                                                             : config.max_message_bytes);
     if (name == kTimestampType) return config.append_time ? "LogAppendTime" : "CreateTime";
     if (name == kReplicationConfig) return std::to_string(config.replication_factor);
-    if (name == kMinInSync) return std::to_string(config.min_ack);
+    if (name == kMinInSync) return std::to_string(cluster::required_in_sync(config));
     if (name == kAckQuorum) return std::to_string(config.ack_quorum);
     if (name == kDurability) return durability_text(config.durability);
     if (name == "walrus.reclaim.read") return config.retention.reclaim_read ? "true" : "false";
@@ -472,22 +515,20 @@ std::string ClusterConfigs::warning(const std::vector<ConfigEntry>& configs) con
     return config_warning(canonical_configs(configs), limits_.most_batch_bytes);
 }
 
-// Topics that were made before settings were kept only have what they came to.
 std::vector<ConfigEntry> ClusterConfigs::describe(const cluster::TopicConfig& config) const {
-    const auto standard = defaults_of(config, config.replication_factor);
     // A topic that does not delete stores no retention limits.  It reports those that would apply.
-    Draft shown{.config = config};
-    if (standard && !allows_deletion(config)) restore_retention(shown, *standard);
+    cluster::TopicConfig shown = config;
+    if (!allows_deletion(config))
+        if (const auto standard = defaults_of(config, config.replication_factor))
+            restore_retention(shown, *standard);
     std::vector<ConfigEntry> all;
     for (const ConfigRule& rule : config_rules()) {
-        ConfigEntry& entry = all.emplace_back();
-        entry.name = rule.name;
-        entry.value = setting(shown.config, rule.name);
-        const bool is_derived = rule.name == kTimestampAfterConfig ||
-                                rule.name == kTimestampBeforeConfig ||
-                                rule.name == cluster::kLeaderRotationConfig;
-        entry.is_default = !config.settings.contains(entry.name) && standard &&
-                           (is_derived || value_of(*standard, rule.name) == entry.value);
+        if (rule.name == kReplicationConfig) continue;
+        // A stored quorum of an earlier release can exceed the replication factor.
+        const bool is_quorum = rule.name == kMinInSync || rule.name == kAckQuorum;
+        all.push_back({std::string(rule.name),
+                       is_quorum ? value_of(shown, rule.name) : setting(shown, rule.name),
+                       !is_override(config, rule.name)});
     }
     return all;
 }

@@ -4,14 +4,14 @@
 //   cleanup.policy              without "delete" there is no retention; "compact":
 //   compaction_plan.h flush.messages, flush.ms    any number: class disk, which is at least as safe
 //   max.message.bytes           of one batch, as stored; at most what the nodes' logs take
-//   min.insync.replicas         a segment opens with so many copies at least, and so many count; at
-//                               most those that the topic has
+//   min.insync.replicas         a segment opens with so many copies at least, and so many count
 //   retention.bytes, retention.ms, walrus.retention.records    -1: no limit.  Whole segments go
 //   segment.bytes, segment.ms, walrus.segment.records          when a segment ends
 //   walrus.accept.gaps          true: producers may send batches as compaction leaves them
 //   walrus.ack.quorum           copies that make a batch durable; a majority if it is not said
 //   walrus.durability           disk, os-interval, process: of each copy; wins over flush.*
-//   walrus.replication.factor   copies of each record, of old ones too: a change makes them
+//   walrus.replication.factor   copies of each record, of old ones too: a change makes them;
+//                               describe() leaves it out, because Metadata reports it
 //   walrus.reclaim.read         true: what every cursor has passed goes
 //
 // What was set is in TopicConfig::settings, as it was written, and what it comes to beside it.
@@ -41,6 +41,10 @@ struct TimestampLimits {
 // Topics of earlier releases lack the mark and keep accepting any timestamp until a limit is set.
 void enable_default_timestamp_limit(cluster::TopicConfig& config);
 
+// Fails with kInvalidArgument if a partition with this replication factor could not honour the
+// min.insync.replicas or the walrus.ack.quorum that its topic sets.
+Status check_quorums(const cluster::TopicConfig& config, std::uint32_t replication_factor);
+
 // Returns true if existing topics follow a change of this config's default.  The other defaults
 // apply when a topic is created.
 bool is_inherited(std::string_view name);
@@ -67,19 +71,24 @@ public:
     Result<cluster::TopicConfig> inheriting(cluster::TopicConfig config,
                                             const std::string& inherited) const;
 
-    // What a new topic has.  `replication_factor` 0: the default in a cluster of so many nodes.
-    // kInvalidArgument: an unknown name, an impossible value, or too few nodes.
+    // Returns the config of a new topic in a cluster of `nodes` usable brokers.  A
+    // `replication_factor` of 0 selects the default.  Only the built-in default is lowered to the
+    // number of brokers, and it then remains the topic's target.
+    // kInvalidArgument: an unknown name, an impossible value, or too few brokers.
     Result<cluster::TopicConfig> of_new_topic(std::uint32_t replication_factor, std::uint32_t nodes,
                                               const std::vector<ConfigEntry>& configs) const;
-    // Stores a new topic's default for walrus.leader.rotation.  Without one, the default is
-    // "cluster".
-    void set_default_rotation(cluster::TopicConfig& config, bool is_text_topic) const;
+    // Returns the config of a topic that a standalone broker already has.  The topic has one
+    // replica, and the default replication factor as its target.
+    Result<cluster::TopicConfig> of_adopted_topic(const std::vector<ConfigEntry>& configs) const;
+    // Returns the value of walrus.leader.rotation for a new topic that does not set it.
+    std::string_view default_rotation(bool is_text_topic) const;
     // `config` with changes; one that is_default goes back to the default.
     Result<cluster::TopicConfig> changed(const cluster::TopicConfig& config,
                                          const std::vector<ConfigEntry>& changes) const;
     // What who sets these should know: Broker::config_warning().
     std::string warning(const std::vector<ConfigEntry>& configs) const;
-    // Every known name, sorted, with the topic's value.
+    // Returns every config, sorted by name, with the value in force.  Only those that a request has
+    // named are not defaults.
     std::vector<ConfigEntry> describe(const cluster::TopicConfig& config) const;
     // The topic's value of one of them.
     std::string setting(const cluster::TopicConfig& config, std::string_view name) const;
@@ -94,19 +103,21 @@ public:
     TimestampLimits timestamp_limits(const cluster::TopicConfig& config) const;
 
 private:
-    // A config as it is being made: what follows from others is filled in at the end.
-    struct Draft;
-
     explicit ClusterConfigs(const Limits& limits) : limits_(limits) {}
 
-    Status set(Draft& draft, const ConfigEntry& entry) const;
-    // `config` with so many copies as `standard`.
-    Draft with_copies(const cluster::TopicConfig& config,
-                      const cluster::TopicConfig& standard) const;
-    // Derives the quorums and validates the result.
-    static Result<cluster::TopicConfig> with_quorums(const Draft& draft);
-    // Completes a topic's config after `changes` were applied to the draft.
-    Result<cluster::TopicConfig> finish(Draft draft, const std::vector<ConfigEntry>& changes) const;
+    // Validates `entry`, and stores its value in the field that it controls, if there is one.
+    static Status set(cluster::TopicConfig& config, const ConfigEntry& entry);
+    // Sets both quorums from the replication factor, the topic's settings and its defaults.
+    void derive_quorums(cluster::TopicConfig& config) const;
+    // Gives the topic this broker's default for remote.storage.enable.
+    void inherit_remote_storage(cluster::TopicConfig& config) const;
+    // Returns the config of a new topic with this factor, which is to grow to `target_factor`.
+    Result<cluster::TopicConfig> created(std::uint32_t replication_factor,
+                                         std::uint32_t target_factor,
+                                         const std::vector<ConfigEntry>& entries) const;
+    // Completes and validates a topic's config after `changes` were applied to it.
+    Result<cluster::TopicConfig> finish(cluster::TopicConfig config,
+                                        const std::vector<ConfigEntry>& changes) const;
     // Returns the value in the topic_defaults that apply to `config`.
     std::optional<std::string_view> default_of(const cluster::TopicConfig& config,
                                                std::string_view name) const;
@@ -114,7 +125,8 @@ private:
     std::string default_timestamp_limit(const cluster::TopicConfig& config,
                                         std::string_view name) const;
 
-    void restore_retention(Draft& draft, const cluster::TopicConfig& standard) const;
+    void restore_retention(cluster::TopicConfig& config,
+                           const cluster::TopicConfig& standard) const;
     Result<cluster::TopicConfig> defaults(std::uint32_t replication_factor) const;
     // Returns the config of a topic that sets nothing, and has the same defaults as `config`.
     Result<cluster::TopicConfig> defaults_of(const cluster::TopicConfig& config,
@@ -122,7 +134,7 @@ private:
     std::string value_of(const cluster::TopicConfig& config, std::string_view name) const;
 
     Limits limits_;
-    std::uint32_t replication_factor_ = 0;  // 0: as many nodes as there are, 3 at most.
+    std::uint32_t replication_factor_ = 0;  // 0 means that the broker's defaults have none.
     std::vector<ConfigEntry> changed_;      // By the broker's options.
 };
 

@@ -101,11 +101,31 @@ TEST(ClusterConfigs, MinInsyncReplicasRaisesTheQuorumAndNeverLowersItBelowAMajor
     EXPECT_EQ(low->min_ack, 1u) << "the last node goes on alone";
 }
 
-TEST(ClusterConfigs, MoreCopiesInSyncThanThereCanBeAreAll) {
-    const ClusterConfigs all = configs();
-    const auto config = all.of_new_topic(1, 3, {{"min.insync.replicas", "2"}});
-    EXPECT_EQ(config->min_ack, 1u);
-    EXPECT_EQ(described(all, *config)["min.insync.replicas"], "2");
+TEST(ClusterConfigs, AnExplicitValueThatTheClusterCannotHonourIsRejected) {
+    const Entries two = {{"min.insync.replicas", "2"}};
+    EXPECT_FALSE(configs().of_new_topic(1, 3, two));
+    EXPECT_FALSE(configs().of_new_topic(0, 1, two));
+    EXPECT_FALSE(configs(two).of_new_topic(0, 1, {}));
+    EXPECT_FALSE(configs(two).of_new_topic(3, 3, {{"walrus.ack.quorum", "1"}}));
+    EXPECT_FALSE(configs({{"default.replication.factor", "3"}}).of_new_topic(0, 2, {}));
+    EXPECT_FALSE(ClusterConfigs::make({}, {two[0], {"walrus.ack.quorum", "1"}}));
+}
+
+TEST(ClusterConfigs, ARequestedFactorBelowTheDefaultMinimumReportsTheMinimumInForce) {
+    const ClusterConfigs all = configs({{"min.insync.replicas", "2"}});
+    EXPECT_EQ(described(all, all.of_new_topic(1, 3, {}).value())["min.insync.replicas"], "1");
+}
+
+TEST(ClusterConfigs, TheDefaultsOfTheCreatingBrokerAreNoOverrides) {
+    const ClusterConfigs creator =
+        configs({{"remote.storage.enable", "true"}, {"walrus.durability", "process"}});
+    const ClusterConfigs other = configs();
+    const auto config = other.changed(creator.of_new_topic(0, 3, {}).value(),
+                                      {{"remote.storage.enable", "", true}});
+    for (const ConfigEntry& entry : other.describe(*config))
+        EXPECT_TRUE(entry.is_default) << entry.name;
+    EXPECT_EQ(described(other, *config)["remote.storage.enable"], "true");
+    EXPECT_EQ(described(other, *config)["walrus.durability"], "process");
 }
 
 TEST(ClusterConfigs, AnImpossibleQuorumIsRefusedWithItsNumbers) {
@@ -116,18 +136,19 @@ TEST(ClusterConfigs, AnImpossibleQuorumIsRefusedWithItsNumbers) {
 
 TEST(ClusterConfigs, MoreCopiesMeanALargerQuorumUnlessItWasSaid) {
     const ClusterConfigs all = configs({{"default.replication.factor", "2"}});
-    const auto lone = all.of_new_topic(0, 1, {});
+    const auto lone = all.of_new_topic(1, 1, {});
     EXPECT_EQ(lone->replication_factor, 1u);
     const auto grown = all.changed(*lone, {{"walrus.replication.factor", "3"}});
     EXPECT_EQ(grown->replication_factor, 3u);
     EXPECT_EQ(grown->ack_quorum, 2u);
     EXPECT_EQ(grown->min_ack, 2u);
-    EXPECT_EQ(described(all, *grown)["walrus.replication.factor"], "3");
+    EXPECT_FALSE(described(all, *grown).contains("walrus.replication.factor"));
     const auto back = all.changed(*grown, {{"walrus.replication.factor", "1"}});
     EXPECT_EQ(back->ack_quorum, 1u);
     EXPECT_EQ(back->min_ack, 1u);
 
-    const auto careful = all.of_new_topic(1, 1, {{"min.insync.replicas", "3"}});
+    const auto careful = all.of_adopted_topic({{"min.insync.replicas", "3"}});
+    EXPECT_EQ(described(all, *careful)["min.insync.replicas"], "1");
     EXPECT_EQ(all.changed(*careful, {{"walrus.replication.factor", "3"}})->ack_quorum, 3u);
     EXPECT_FALSE(all.changed(*lone, {{"walrus.replication.factor", "17"}}));
     EXPECT_FALSE(all.of_new_topic(2, 3, {{"walrus.replication.factor", "3"}}));
@@ -188,11 +209,11 @@ TEST(ClusterConfigs, SegmentMsIsSevenDaysUnlessTheTopicOrTheBrokerSetsIt) {
 TEST(ClusterConfigs, TheBrokersDefaultsAreThoseOfNewTopics) {
     const ClusterConfigs all = configs({{"walrus.replication.factor", "2"},
                                         {"walrus.segment.records", "10"},
-                                        {"min.insync.replicas", "3"}});
+                                        {"min.insync.replicas", "2"}});
     const auto config = all.of_new_topic(0, 5, {});
     EXPECT_EQ(config->replication_factor, 2u);
     EXPECT_EQ(config->limits.max_records, 10u);
-    EXPECT_EQ(config->min_ack, 2u) << "cut to the copies there are";
+    EXPECT_EQ(config->min_ack, 2u);
     EXPECT_EQ(described(all, *config)["walrus.segment.records"], "10");
 }
 

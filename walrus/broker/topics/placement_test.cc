@@ -44,26 +44,28 @@ protected:
 TEST_F(TopicPlacementTest, LeadershipRotatesAsConfigured) {
     create(2);
     const std::vector<BrokerId> replicas = world_[1].find("t", 0)->info().replicas;
-    EXPECT_EQ(write(8), std::set<cluster::NodeId>(replicas.begin(), replicas.end()));
-    ASSERT_TRUE(world_.configure(1, "t", {{kRotation, "off"}}));
     EXPECT_EQ(write(8).size(), 1U);
+    ASSERT_TRUE(world_.configure(1, "t", {{kRotation, "replicas"}}));
+    EXPECT_EQ(write(8), std::set<cluster::NodeId>(replicas.begin(), replicas.end()));
     EXPECT_THAT(world_[1].find("t", 0)->info().replicas,
                 ::testing::UnorderedElementsAreArray(replicas));
     ASSERT_TRUE(world_.configure(1, "t", {{kRotation, "cluster"}}));
     EXPECT_EQ(write(8).size(), 3U);
     ASSERT_TRUE(world_.configure(1, "t", {{kRotation, "", true}}));
-    EXPECT_EQ(rotation().value, "replicas");
+    EXPECT_EQ(rotation().value, "off");
     EXPECT_TRUE(rotation().is_default);
 }
 
 TEST_F(TopicPlacementTest, ASingleReplicaStaysOnItsBroker) {
     create(1);
+    ASSERT_TRUE(world_.configure(1, "t", {{kRotation, "replicas"}}));
     EXPECT_EQ(write(8).size(), 1U);
 }
 
 TEST_F(TopicPlacementTest, ATextTopicRotatesOverTheCluster) {
     create(1, true);
     EXPECT_EQ(rotation().value, "cluster");
+    EXPECT_TRUE(rotation().is_default);
     EXPECT_EQ(write(8).size(), 3U);
 }
 

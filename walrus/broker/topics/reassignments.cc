@@ -85,6 +85,8 @@ Result<cluster::TopicConfig> assigned_to(const Core& core, cluster::TopicConfig 
 Result<cluster::TopicConfig> with_target(const Core& core, const cluster::Topic& partition,
                                          const std::vector<BrokerId>& nodes) {
     auto completed = assigned_to(core, partition.config, nodes);
+    if (completed && completed->replication_factor < partition.config.replication_factor)
+        WALRUS_RETURN_IF_ERROR(check_quorums(*completed, completed->replication_factor));
     if (!completed || core.state().cluster_version() < cluster::kClusterVersion5 ||
         is_target_complete(core, partition, completed->assigned))
         return completed;

@@ -1,6 +1,7 @@
 #include "walrus/broker/topics/topic_conversion.h"
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <utility>
 
@@ -13,9 +14,14 @@ namespace {
 
 using ValuesInForce = std::map<std::string, std::string>;
 
+constexpr std::array<std::string_view, 2> kQuorumConfigs = {"min.insync.replicas",
+                                                            "walrus.ack.quorum"};
+
 ValuesInForce values_in_force(const ClusterConfigs& configs, const cluster::TopicConfig& config) {
     ValuesInForce values;
     for (ConfigEntry& entry : configs.describe(config)) values[entry.name] = std::move(entry.value);
+    for (const std::string_view name : kQuorumConfigs)
+        values[std::string(name)] = configs.setting(config, name);
     if (!configs.allows_deletion(config)) return values;
     // A topic that was created under another default cleanup.policy reports limits that it lacks.
     if (config.retention.max_age_ms == 0) values["retention.ms"] = "-1";
@@ -97,13 +103,21 @@ Result<cluster::ConfigChange> converted_config(const ClusterConfigs& broker_conf
 
     auto config = configs.inheriting(first.config, defaults);
     if (!config) return config.error();
-    // A restored topic keeps its quorums, which may have been lowered for a cluster that is small.
-    config = cluster::with_replication_of(*config, first.config);
+    ValuesInForce inherited = values_in_force(configs, *config);
+    // A quorum becomes a topic config only if it would fall.  An ack quorum that nothing has set
+    // follows from the other values.
+    for (const std::string_view quorum : kQuorumConfigs)
+        if (const std::string name(quorum);
+            config_number(wanted[name]) <= config_number(inherited[name]) ||
+            (name == kQuorumConfigs.back() && !cluster::stored_value(first.config, name)))
+            inherited.erase(name);
     std::vector<ConfigEntry> pinned;
-    for (const auto& [name, value] : values_in_force(configs, *config))
+    for (const auto& [name, value] : inherited)
         if (value != wanted.at(name)) pinned.push_back({name, wanted.at(name)});
     config = configs.changed(*config, pinned);
     if (!config) return config.error();
+    if (cluster::quorums_of(*config) != cluster::quorums_of(first.config))
+        change.replication = cluster::ReplicationChange::kQuorums;
     change.config = *std::move(config);
     return change;
 }

@@ -79,6 +79,24 @@ Result<cluster::TopicGrowth> plan_growth(const Core& core, const cluster::TopicC
     return growth;
 }
 
+// Returns the lowest replication factor that a partition has after `change`, or will have when its
+// reassignment ends.
+std::uint32_t lowest_factor(const Core& core, const cluster::Topic& first,
+                            const cluster::ConfigChange& change) {
+    std::size_t lowest = change.config.replication_factor;
+    for (const cluster::TopicId id : cluster::partitions_named(core.state().data(), first.name)) {
+        if (id == 0) break;
+        const cluster::TopicConfig& config = core.topic(id)->config;
+        if (change.replication == cluster::ReplicationChange::kFactor &&
+            config.replication_factor != change.config.replication_factor)
+            continue;
+        lowest = std::min<std::size_t>(lowest, config.replication_factor);
+        if (const std::size_t moved = cluster::reassignment_of(config).target.size(); moved > 0)
+            lowest = std::min(lowest, moved);
+    }
+    return static_cast<std::uint32_t>(lowest);
+}
+
 Result<cluster::ConfigChange> plan_configs(const Core& core, const cluster::Topic& first,
                                            const std::vector<ConfigEntry>& entries) {
     const auto config = core.configs.changed(first.config, entries);
@@ -115,6 +133,10 @@ Result<cluster::ConfigChange> plan_configs(const Core& core, const cluster::Topi
         if (entry.name == "min.insync.replicas" || entry.name == "walrus.ack.quorum")
             change.replication = std::max(change.replication, cluster::ReplicationChange::kQuorums);
     }
+    if (change.replication != cluster::ReplicationChange::kNone)
+        WALRUS_RETURN_IF_ERROR(check_quorums(*config, lowest_factor(core, first, change)));
+    else if (cluster::quorums_of(*config) != cluster::quorums_of(first.config))
+        change.replication = cluster::ReplicationChange::kQuorums;
     return change;
 }
 
@@ -145,7 +167,8 @@ Result<cluster::AddTopic> plan_creation(const Core& core, TopicSpec spec,
     WALRUS_RETURN_IF_ERROR(check_remote_configs(core, nullptr, *config));
     enable_default_timestamp_limit(*config);
     if (state.cluster_version() >= cluster::kClusterVersion5)
-        core.configs.set_default_rotation(*config, spec.is_text_topic);
+        config->settings[cluster::kDefaultRotationSetting] =
+            core.configs.default_rotation(spec.is_text_topic);
 
     auto growth = plan_growth(core, *config, spec.partitions, spec.assignments);
     if (!growth) return growth.error();

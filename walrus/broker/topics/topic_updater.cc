@@ -2,10 +2,14 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <utility>
+
 #include "walrus/base/log.h"
 #include "walrus/broker/topics/legacy_topics.h"
 #include "walrus/broker/topics/topic_conversion.h"
 #include "walrus/broker/topics/topic_defaults.h"
+#include "walrus/cluster/metadata/leader_rotation.h"
 #include "walrus/cluster/metadata/topics/partition_config.h"
 
 namespace walrus::broker {
@@ -15,6 +19,19 @@ constexpr std::uint64_t kUpdaterCheckMs = 1'000;
 constexpr std::uint64_t kUpdaterRetryMs = 50;
 constexpr std::size_t kUpdaterStepTopics = 1'000;
 constexpr std::size_t kUpdaterStepCommands = 32;
+
+std::uint32_t count_live_brokers(const cluster::ClusterState& state) {
+    return static_cast<std::uint32_t>(std::ranges::count_if(
+        state.data().nodes,
+        [](const auto& entry) { return entry.second.state == cluster::NodeState::kLive; }));
+}
+
+// Below cluster version 9, a quorum could outlast the config from which it was derived.
+bool has_stale_quorums(const cluster::ClusterState& state, const cluster::TopicConfig& config) {
+    return state.cluster_version() >= cluster::kClusterVersion9 &&
+           !config.settings.contains(cluster::kOriginalMinInSyncSetting) &&
+           cluster::quorums_of(config) != cluster::derived_quorums(config);
+}
 
 }  // namespace
 
@@ -26,7 +43,7 @@ void TopicUpdater::start() {
 }
 
 void TopicUpdater::update(const cluster::Topic& first) {
-    needs_pass_ = needs_pass_ || is_outdated(first);
+    needs_pass_ = needs_pass_ || is_outdated(first) || raised_factor(first.config);
 }
 
 void TopicUpdater::metadata_applied() {
@@ -58,6 +75,10 @@ void TopicUpdater::advance() {
     }
     if (core_.member->controller() != core_.self() || (has_records && !settle_defaults())) return;
     const cluster::Index pending = state.note(cluster::kDefaultsPendingNote).version;
+    const std::uint32_t live = count_live_brokers(state);
+    if (std::exchange(live_brokers_, live) < live) needs_pass_ = true;
+    if (std::exchange(cluster_version_, state.cluster_version()) != state.cluster_version())
+        needs_pass_ = true;
     if (!pass_ && (std::exchange(needs_pass_, false) || pending != 0))
         pass_ = Pass{.pending_version = pending};
     if (pass_) continue_pass();
@@ -91,8 +112,9 @@ void TopicUpdater::continue_pass() {
             continue;
         }
         const cluster::Topic& first = *core_.topic((at++)->second);
-        if (!is_outdated(first)) continue;
-        if (auto command = command_for(first))
+        if (!is_outdated(first))
+            i += raise_factors(first, commands);
+        else if (auto command = command_for(first))
             commands.push_back(*std::move(command));
         else
             log(LogLevel::kWarn, fmt::format("cannot apply the topic defaults to topic '{}': {}; "
@@ -117,14 +139,49 @@ bool TopicUpdater::is_outdated(const cluster::Topic& first) const {
     const cluster::ClusterState& state = core_.state();
     if (const cluster::TopicRecord* const record = cluster::find_record(state.data(), first.name))
         return !record->is_deleting &&
-               cluster::stored_value(first.config, cluster::kDefaultsSetting) !=
-                   state.note(kTopicDefaultsNote).text;
+               (cluster::stored_value(first.config, cluster::kDefaultsSetting) !=
+                    state.note(kTopicDefaultsNote).text ||
+                has_stale_quorums(state, first.config) || has_former_rotation(first.config));
     if (pending_change(first.config)) return false;
     if (state.cluster_version() >= cluster::kClusterVersion7) return true;
     // The topic would still delete by age or size after the default policy has become "compact".
     const cluster::Retention& limits = first.config.retention;
     return limits != cluster::Retention{.reclaim_read = limits.reclaim_read} &&
            !core_.configs.allows_deletion(first.config);
+}
+
+bool TopicUpdater::has_former_rotation(const cluster::TopicConfig& config) const {
+    const auto stored = config.settings.find(cluster::kDefaultRotationSetting);
+    return stored != config.settings.end() && stored->second == "replicas" &&
+           core_.state().cluster_version() >= cluster::kClusterVersion9 &&
+           core_.configs.default_rotation(false) == "off";
+}
+
+// Only live brokers count, because a higher factor also raises the quorums.
+std::optional<std::uint32_t> TopicUpdater::raised_factor(const cluster::TopicConfig& config) const {
+    const std::uint32_t factor = std::min(cluster::target_factor(config), live_brokers_);
+    return factor > config.replication_factor ? std::optional(factor) : std::nullopt;
+}
+
+std::size_t TopicUpdater::raise_factors(const cluster::Topic& first,
+                                        std::vector<cluster::CommandBody>& commands) const {
+    if (!first.config.settings.contains(cluster::kTargetFactorSetting)) return 0;
+    const cluster::TopicRecord* const record =
+        cluster::find_record(core_.state().data(), first.name);
+    if (record == nullptr || record->is_deleting) return 0;
+    std::uint32_t index = 0;
+    for (; index < record->prepared_count && commands.size() < cluster::kTopicSlicePartitions;
+         ++index) {
+        const cluster::Topic& partition = *core_.topic(record->partitions[index]);
+        const auto factor = raised_factor(partition.config);
+        if (!factor) continue;
+        cluster::TopicConfig config = partition.config;
+        config.replication_factor = *factor;
+        cluster::derive_quorums(config);
+        commands.emplace_back(
+            cluster::UpdateTopic{partition.id, partition.version, std::move(config)});
+    }
+    return index;
 }
 
 Result<cluster::CommandBody> TopicUpdater::command_for(const cluster::Topic& first) const {
@@ -145,6 +202,10 @@ Result<cluster::CommandBody> TopicUpdater::command_for(const cluster::Topic& fir
     const auto config = core_.configs.inheriting(first.config, current);
     if (!config) return config.error();
     cluster::ConfigChange change{.config = *config, .conflicts = record->conflicts};
+    if (has_former_rotation(*config))
+        change.config.settings[cluster::kDefaultRotationSetting] = "off";
+    if (cluster::quorums_of(*config) != cluster::quorums_of(first.config))
+        change.replication = cluster::ReplicationChange::kQuorums;
     for (const char* name : {"min.insync.replicas", "walrus.ack.quorum"})
         if (cluster::stored_value(*config, name) != cluster::stored_value(first.config, name))
             change.replication = cluster::ReplicationChange::kQuorums;

@@ -1,8 +1,10 @@
-// TopicUpdater: gives every topic a record and the cluster's current defaults.
+// TopicUpdater: gives every topic a record and the cluster's current defaults, and raises an
+// inherited replication factor as brokers join.
 #pragma once
 
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "walrus/broker/core.h"
 
@@ -36,6 +38,15 @@ private:
     bool settle_defaults();
     void continue_pass();
     bool is_outdated(const cluster::Topic& first) const;
+    // Returns true if the topic has the rotation among its replicas that was the built-in default
+    // below cluster version 9.
+    bool has_former_rotation(const cluster::TopicConfig& config) const;
+    // Returns the replication factor that the partition can have now, if that is above its own.
+    std::optional<std::uint32_t> raised_factor(const cluster::TopicConfig& config) const;
+    // Adds the commands that raise the factors of one slice of the topic's partitions.  Returns the
+    // number of partitions that it has checked.
+    std::size_t raise_factors(const cluster::Topic& first,
+                              std::vector<cluster::CommandBody>& commands) const;
     // Returns the command that updates an outdated topic.
     Result<cluster::CommandBody> command_for(const cluster::Topic& first) const;
     void propose(cluster::CommandBody command);
@@ -46,6 +57,9 @@ private:
     const std::string own_;  // This broker's defaults.
     std::optional<Pass> pass_;
     bool needs_pass_ = false;
+    // A change of one of these two requires a pass.
+    std::uint32_t live_brokers_ = 0;
+    cluster::ClusterVersion cluster_version_ = 0;
     bool is_announced_ = false;
     std::size_t in_flight_ = 0;
 };

@@ -3,6 +3,7 @@
 
 #include "walrus/broker/testing/test_topics.h"
 #include "walrus/broker/topics/topic_checks.h"
+#include "walrus/cluster/metadata/leader_rotation.h"
 #include "walrus/cluster/metadata/placement.h"
 
 namespace walrus::broker {
@@ -127,6 +128,29 @@ TEST_F(TopicUpdaterTest, ContradictingPoliciesNeitherCompactNorDelete) {
     upgrade();
     expect_reported("cleanup.policy", "delete");
     EXPECT_THAT(world_.retentions_ms(), ::testing::ElementsAre(0));
+}
+
+TEST_F(TopicUpdaterTest, AnUpgradeEndsTheFormerDefaultRotationAndCorrectsStaleQuorums) {
+    world_.max_cluster_version = cluster::kClusterVersion8;
+    world_.broker_options.topic_defaults = {{"walrus.leader.rotation", "replicas"}};
+    world_.make(3);
+    ASSERT_TRUE(world_.create(1, {"t"}));
+    ASSERT_TRUE(world_.create(1, {"own", 1, 3, {{"walrus.leader.rotation", "replicas"}}}));
+    const auto partition = [&](const char* name) { return world_.state().find_topic(name); };
+    cluster::TopicConfig stale = partition("t")->config;
+    stale.ack_quorum = 3;
+    world_.member(1).propose(
+        cluster::UpdateTopic{partition("t")->id, partition("t")->version, stale},
+        [](const auto&) {});
+    restart_with({});
+    expect_reported("walrus.leader.rotation", "replicas");
+    expect_reported("walrus.ack.quorum", "3");
+
+    upgrade();
+    expect_reported("walrus.leader.rotation", "off");
+    expect_reported("walrus.ack.quorum", "2");
+    EXPECT_EQ(cluster::leader_rotation(partition("own")->config),
+              cluster::LeaderRotation::kReplicas);
 }
 
 TEST_F(TopicUpdaterTest, OrphansStayHiddenUntilTheTopicGrowsOverThem) {

@@ -67,9 +67,8 @@ struct ImportedConfig {
     std::optional<net::StorePasswords> peer_passwords = {};
     std::uint32_t preferred_node_id = 0;  // A new broker with seeds takes this id if it is unused.
     std::size_t first_brokers = 0;  // Unless it is 0, a new cluster waits for these, not for seeds.
-    bool has_replication_factor = false;  // The property default.replication.factor is set.
-    bool is_seed_registry = false;        // The process takes the place of a dedicated controller.
-    bool uses_variables = false;  // KAFKA_* variables are in effect without a properties file.
+    bool is_seed_registry = false;  // The process takes the place of a dedicated controller.
+    bool uses_variables = false;    // KAFKA_* variables are in effect without a properties file.
 };
 
 struct Config {

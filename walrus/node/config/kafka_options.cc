@@ -97,8 +97,8 @@ kafka::KafkaOptions kafka_options(const Config& config, const std::string& addre
          .value = std::string(wal::durability_class_name(config.durability))},
     };
     for (const broker::ConfigEntry& entry : config.topic_defaults)
-        if (config.imported.has_replication_factor && entry.name.ends_with(".replication.factor"))
-            options.strict_replication_factor =
+        if (entry.name.ends_with(".replication.factor"))
+            options.default_replication_factor =
                 static_cast<std::uint32_t>(leading_number(entry.value));
     add_topic_defaults(config, options.broker_configs);
     for (broker::ConfigEntry& entry : share_broker_configs(config))

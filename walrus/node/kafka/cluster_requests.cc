@@ -235,16 +235,14 @@ void describe_asked(const Context& context, const MetadataAnswer& answer,
         topic.error = ErrorCode::kTopicAuthorizationFailed;
         return;
     }
-    const std::uint32_t factor = context.options.strict_replication_factor;
-    if (factor > 1 && factor > context.broker.cluster().brokers.size())
+    const std::uint32_t factor = context.options.default_replication_factor;
+    if (factor > 1 && factor > usable_broker_count(context.broker.cluster()))
         return;  // The client retries.
     if (const auto& meter = answer->meter();
         meter != nullptr &&
         !meter->admit_mutations(context.options.default_partitions, true, context.loop.now_ms()))
         return;  // The client retries after the throttle time.
-    broker::TopicSpec spec{.name = name,
-                           .partitions = context.options.default_partitions,
-                           .replication_factor = factor};
+    broker::TopicSpec spec{.name = name, .partitions = context.options.default_partitions};
     context.broker.create_topic(
         std::move(spec), false, [context, answer, index, name](const Status& status) {
             MetadataDescription::Topic& made = answer->response.topics[index];

@@ -122,6 +122,13 @@ DescribedResource describe_resource(const Context& context, const Asker& asker,
         }
         for (const broker::ConfigEntry& entry : topic->spec.configs)
             if (wanted(entry)) resource.configs.push_back(described(entry, kTopicConfig, false));
+        // The replication factor is not among a topic's configs, so only a request for its name
+        // gets it.  A backup needs it, because Metadata lists other replicas during a change.
+        const broker::ConfigEntry factor{std::string(broker::kReplicationConfig),
+                                         std::to_string(topic->spec.replication_factor),
+                                         topic->spec.has_target_factor};
+        if (asked.config_names && std::ranges::count(*asked.config_names, factor.name) > 0)
+            resource.configs.push_back(described(factor, kTopicConfig, false));
     } else if (asked.type == kBrokerResource) {
         const std::string self = std::to_string(context.broker.cluster().self);
         if (!asked.name.empty() && asked.name != self) {
@@ -159,10 +166,9 @@ Alteration alter(const Context& context, const AlterConfigsResource& asked) {
     const Result<broker::TopicDescription> topic = context.broker.describe(asked.name);
     const bool is_topic = asked.type == kTopicResource;
     if (is_topic && !topic) return alteration;
-    // Names of our own stay: a client that has never heard of them cannot mean to drop them.
     for (const broker::ConfigEntry& entry :
          is_topic ? topic->spec.configs : kept_configs(context.broker, asked.type, asked.name))
-        if (!entry.is_default && !named.contains(entry.name) && !entry.name.starts_with("walrus."))
+        if (!entry.is_default && !named.contains(entry.name))
             alteration.configs.push_back({entry.name, "", true});
     return alteration;
 }

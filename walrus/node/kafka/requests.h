@@ -123,6 +123,8 @@ inline constexpr std::int8_t kDefaultConfig = 5;
 // Logs what the broker says about what a user set, if anything, and gives it for the answer.
 std::optional<std::string> warn(const std::string& what, const std::string& warning);
 
+// Returns the number of brokers that can take the replicas of a new topic.
+std::size_t usable_broker_count(const broker::ClusterDescription& cluster);
 // Who may make topics of any name, or this one.
 bool may_create_topic(const Asker& asker, std::string_view name);
 // Kafka's rule, which the broker has too; here a broken one has an error code of its own.

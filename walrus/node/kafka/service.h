@@ -33,8 +33,7 @@ struct KafkaOptions {
     // A topic that somebody asks about, and that a producer may want, is made.
     bool auto_create_topics = true;
     std::uint32_t default_partitions = 1;
-    // Unless it is 0, it is a default that is not lowered to the number of brokers, as in Kafka.
-    std::uint32_t strict_replication_factor = 0;
+    std::uint32_t default_replication_factor = 0;  // 0 means that topic_defaults has none.
     // Of one Fetch; what a client asks for beyond is not given.
     std::uint64_t max_fetch_bytes = 16 << 20;
     std::uint64_t max_fetch_wait_ms = 60'000;

@@ -133,19 +133,17 @@ Refusal make_spec(const Context& context, const broker::ClusterDescription& clus
         return {ErrorCode::kInvalidPartitions, "the number of partitions must be at least 1"};
     spec.partitions = topic.num_partitions == -1 ? context.options.default_partitions
                                                  : static_cast<std::uint32_t>(topic.num_partitions);
-    const std::size_t brokers = cluster.brokers.size();
-    std::int64_t factor = topic.replication_factor;
-    if (factor == -1 && context.options.strict_replication_factor != 0 &&
-        std::ranges::none_of(topic.configs, [](const auto& each) {
-            return each.name == "walrus.replication.factor";
-        }))
-        factor = context.options.strict_replication_factor;
-    if (factor == -1) return {};  // As the broker thinks best.
-    if (static_cast<std::size_t>(factor) > brokers)
-        return {ErrorCode::kInvalidReplicationFactor, "the replication factor must be 1 to " +
-                                                          std::to_string(brokers) +
-                                                          ", the number of brokers"};
-    spec.replication_factor = static_cast<std::uint32_t>(factor);
+    std::uint32_t factor = context.options.default_replication_factor;
+    if (topic.replication_factor != -1)
+        factor = spec.replication_factor = static_cast<std::uint32_t>(topic.replication_factor);
+    else if (configs.contains("walrus.replication.factor"))
+        return {};
+    if (const std::size_t brokers = usable_broker_count(cluster); factor > brokers)
+        return {ErrorCode::kInvalidReplicationFactor,
+                fmt::format("cannot create topic '{}' with replication factor {}: the cluster has "
+                            "{} brokers that can take replicas; add or undrain brokers, or choose "
+                            "a lower factor",
+                            topic.name, factor, brokers)};
     return {};
 }
 
@@ -186,6 +184,11 @@ bool is_topic_name(std::string_view name) {
         return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
                c == '.' || c == '_' || c == '-';
     });
+}
+
+std::size_t usable_broker_count(const broker::ClusterDescription& cluster) {
+    return static_cast<std::size_t>(
+        std::ranges::count(cluster.brokers, false, &broker::BrokerAddress::is_draining));
 }
 
 bool may_create_topic(const Asker& asker, std::string_view name) {

@@ -179,8 +179,6 @@ void translate_table(Translation& translation) {
             !setting.empty() && !property.value.empty())
             translation.set(setting, translation.take_value({key}), property);
     }
-    translation.imported.has_replication_factor =
-        translation.take({"default.replication.factor"}) != nullptr;
     if (translation.has_native("object_store"))
         translation.take({"remote.log.storage.system.enable"});
 }

@@ -43,6 +43,9 @@ BrokerSettings settings_for(const SimulationOptions& options, SimContext& contex
     config.group_min_session_timeout_ms = kSessionTimeoutMs;
     config.topic_defaults = {
         {"walrus.replication.factor", std::to_string(std::min<std::size_t>(options.brokers, 3))}};
+    // Rotation causes many more changes of leader than the default does.
+    if (options.seed % 4 != 3)
+        config.topic_defaults.push_back({"walrus.leader.rotation", "replicas"});
     if (context.one_in(2)) config.rack = "rack-";  // Each broker appends 0, 1 or 2.
     if (context.one_in(3)) config.memory_budget = node::kMinMemoryBudgetBytes;
     if (context.one_in(8)) config.read_cache_bytes = 32 << 20;

@@ -134,7 +134,8 @@ class Backup:
         """In two backups, the second of which adds what is new."""
         wide = self.topic(3, retention_ms="-1")
         # Fewer records in a segment than were deleted.
-        segments = {"walrus_segment_records": "600"} if self.nodes > 1 else {}
+        segments = ({"walrus_segment_records": "600", "walrus_leader_rotation": "replicas"}
+                    if self.nodes > 1 else {})
         trimmed = self.topic(retention_ms="-1", **segments)
         stamped = self.topic(retention_ms="-1", message_timestamp_type="LogAppendTime")
         empty = self.topic(2)

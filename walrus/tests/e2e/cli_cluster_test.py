@@ -124,7 +124,7 @@ class Looking(ClusterCase):
     def test_a_topic_with_more_copies_than_nodes_is_refused(self) -> None:
         for number in self.nodes:
             self.cli("topics", "create", "big", "-r", "4", at=number, code=2)
-            self.assertIn("the replication factor must be 1 to 3", self.last_error)
+            self.assertIn("the cluster has 3 brokers", self.last_error)
         self.assertEqual(self.json("topics", "list"), [])
         # What cannot be spread now must be asked for with fewer, or later.
         self.start_node(4)

@@ -7,7 +7,7 @@ import time
 from lib.kafka_wire import Answer, Wire, batch, text
 from lib.one_and_three import on_one_and_three, run_tests
 
-DESCRIBE_CONFIGS, INCREMENTAL_ALTER = 32, 44
+DESCRIBE_CONFIGS, ALTER_CONFIGS, INCREMENTAL_ALTER = 32, 33, 44
 MESSAGE_TOO_LARGE, INVALID_CONFIG = 10, 40
 SET, APPEND = 0, 2
 OF_THE_TOPIC, DEFAULT = 1, 5
@@ -39,7 +39,7 @@ KAFKAS = {
     "message.timestamp.type": "LogAppendTime",
     "min.cleanable.dirty.ratio": "0.5",
     "min.compaction.lag.ms": "0",
-    "min.insync.replicas": "2",
+    "min.insync.replicas": "1",
     "preallocate": "false",
     "remote.copy.lag.bytes": "-1",
     "remote.copy.lag.ms": "0",
@@ -110,7 +110,10 @@ class Configs:
         self.assertNotEqual(self.alter("1", "log.retention.ms", "-1", kind=BROKER), 0)
 
     def test_a_broker_tells_what_new_topics_get(self) -> None:
-        told, got = self.configs("1", kind=BROKER), self.configs(self.topic())
+        topic = self.topic()
+        told, got = self.configs("1", kind=BROKER), self.configs(topic)
+        self.assertNotIn("walrus.replication.factor", got)
+        got |= self.configs(topic, "walrus.replication.factor")
         for of_broker, of_topic in (("log.retention.ms", "retention.ms"),
                                     ("message.max.bytes", "max.message.bytes"),
                                     ("min.insync.replicas", "min.insync.replicas"),
@@ -162,10 +165,18 @@ class Configs:
             self.assertEqual(client.produce(topic, batch(b"x" * 300))[0], MESSAGE_TOO_LARGE)
             self.assertEqual(client.produce(topic, batch(b"x" * 10))[0], 0)
 
-    def test_no_topic_waits_for_more_copies_than_it_may_have(self) -> None:
-        topic = self.topic(min_insync_replicas="9")
-        with self.wire(topic) as client:
-            self.assertEqual(client.produce(topic, batch(b"x"))[0], 0)
+    def test_more_in_sync_replicas_than_replicas_are_rejected(self) -> None:
+        self.assertEqual(self.create({"min.insync.replicas": "9"})[1], INVALID_CONFIG)
+        self.assertEqual(self.alter(self.topic(), "min.insync.replicas", "9"), INVALID_CONFIG)
+
+    def test_alter_configs_leaves_only_the_configs_that_it_names(self) -> None:
+        topic = self.topic(walrus_durability="process", min_insync_replicas=str(self.nodes))
+        body = (struct.pack(">ib", 1, 2) + text(topic) + struct.pack(">i", 1) +
+                text("retention.ms") + text("5000") + b"\0")
+        with Wire(self.servers[0].kafka) as client:
+            self.assertEqual(struct.unpack_from(">h", client.ask(ALTER_CONFIGS, 0, body), 8)[0], 0)
+        self.assertEqual([name for name, config in self.configs(topic).items()
+                          if config[1] == OF_THE_TOPIC], ["retention.ms"])
 
     def test_a_topic_may_want_the_time_of_the_server(self) -> None:
         topic = self.topic(message_timestamp_type="LogAppendTime")

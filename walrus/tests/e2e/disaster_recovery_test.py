@@ -12,8 +12,11 @@ from typing import Any
 from confluent_kafka import Producer, TopicPartition  # type: ignore
 
 from lib.committed import committed_offset, consumer_of, read
+from lib.kafka_wire import Wire, batch
 from lib.server_case import ClusterCase
 from lib.waiting import PATIENCE_S, until
+
+NOT_ENOUGH_REPLICAS = 19
 
 
 class DisasterRecoveryTest(ClusterCase):
@@ -91,6 +94,9 @@ class DisasterRecoveryTest(ClusterCase):
         self.node(1, disks)
         self.assertEqual(self.cli("cluster", "status")["cluster_id"], cluster_id)
         self.expect(1, [b"before"], 1)
+        with Wire(self.nodes[1].kafka) as client:
+            self.assertEqual(client.produce("t", batch(b"on one disk"))[0], NOT_ENOUGH_REPLICAS)
+        self.cli("topics", "alter", "t", "--config=min.insync.replicas=1")
         # A backup takes the skipped offsets neither for records nor for a change.
         first, second = (self.cli("backup", f"{self.directory}/backup") for _ in range(2))
         self.assertEqual(first["records"], 1)

@@ -105,7 +105,8 @@ class ShareGroups:
         self.assertEqual(member.fetch(), {})
 
     def test_locks_survive_segment_rolls(self):
-        group = Group(self.servers, self.topic(walrus_segment_records="10"))
+        group = Group(self.servers, self.topic(walrus_segment_records="10",
+                                               walrus_leader_rotation="replicas"))
         member = self.join(group)
         self.produce(group.topic, 1)
         member.acquire(1)

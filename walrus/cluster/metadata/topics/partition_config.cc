@@ -16,10 +16,10 @@ void copy_setting(const TopicConfig& from, TopicConfig& to, const std::string& n
         to.settings.erase(name);
 }
 
-std::optional<std::uint32_t> stored_quorum(const TopicConfig& config, std::string_view name) {
-    const auto value = parse_number<std::uint32_t>(stored_value(config, name).value_or(""));
+std::optional<std::uint32_t> parse_quorum(std::optional<std::string_view> text, std::uint32_t max) {
+    const auto value = parse_number<std::uint32_t>(text.value_or(""));
     if (!value) return std::nullopt;
-    return std::max(1U, std::min(*value, config.replication_factor));
+    return std::max(1U, std::min(*value, max));
 }
 
 }  // namespace
@@ -59,13 +59,40 @@ TopicConfig topic_part(const TopicConfig& config) {
     return with_replication_of(config, {});
 }
 
+Quorums quorums_for(std::uint32_t replication_factor, std::optional<std::string_view> ack_quorum,
+                    std::optional<std::string_view> min_in_sync) {
+    const std::uint32_t majority = replication_factor / 2 + 1;
+    const auto minimum = parse_quorum(min_in_sync, replication_factor);
+    const std::uint32_t quorum = std::max(
+        parse_quorum(ack_quorum, replication_factor).value_or(majority), minimum.value_or(1));
+    return {quorum, minimum.value_or(std::min(majority, quorum))};
+}
+
+Quorums derived_quorums(const TopicConfig& config) {
+    return quorums_for(config.replication_factor, stored_value(config, "walrus.ack.quorum"),
+                       stored_value(config, "min.insync.replicas"));
+}
+
 void derive_quorums(TopicConfig& config) {
-    const std::uint32_t majority = config.replication_factor / 2 + 1;
-    const auto min_in_sync = stored_quorum(config, "min.insync.replicas");
-    config.ack_quorum = std::max(stored_quorum(config, "walrus.ack.quorum").value_or(majority),
-                                 min_in_sync.value_or(1));
-    config.min_ack = min_in_sync.value_or(std::min(majority, config.ack_quorum));
+    const Quorums quorums = derived_quorums(config);
+    config.ack_quorum = quorums.ack_quorum;
+    config.min_ack = quorums.min_ack;
     config.settings.erase(kOriginalMinInSyncSetting);
+}
+
+std::uint32_t required_in_sync(const TopicConfig& config) {
+    if (config.min_ack >= config.ack_quorum) return config.min_ack;
+    const auto stored =
+        parse_quorum(stored_value(config, "min.insync.replicas"), config.ack_quorum);
+    return std::max(config.min_ack, stored.value_or(1));
+}
+
+std::uint32_t target_factor(const TopicConfig& config) {
+    const auto target = config.settings.find(kTargetFactorSetting);
+    if (target == config.settings.end() || !config.assigned.empty() || has_reassignment(config) ||
+        config.settings.contains(kReplicationFactorSetting))
+        return 0;
+    return parse_quorum(target->second, static_cast<std::uint32_t>(kMaxReplicas)).value_or(0);
 }
 
 TopicConfig followed_config(const TopicConfig& first, const TopicConfig& current,

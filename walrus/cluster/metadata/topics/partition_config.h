@@ -16,6 +16,8 @@ inline constexpr const char* kReplicationFactorSetting = "walrus.replication.fac
 // The topic defaults that are in force, as ";NAME=VALUE;NAME=VALUE;".  Every topic with a record
 // has this setting, so that all brokers read the same values from its config.
 inline constexpr const char* kDefaultsSetting = "/defaults";
+// The default replication factor of a topic that was created on fewer brokers.
+inline constexpr const char* kTargetFactorSetting = "/target-factor";
 // The partition's min_ack from before a recovery.
 inline constexpr const char* kOriginalMinInSyncSetting = "/min-in-sync";
 
@@ -28,8 +30,32 @@ std::optional<std::string_view> stored_value(const TopicConfig& config, std::str
 TopicConfig with_replication_of(TopicConfig config, const TopicConfig& partition);
 // Returns the part of a partition's config that belongs to its topic.
 TopicConfig topic_part(const TopicConfig& config);
-// Sets both quorums from the replication factor and the stored values.
+
+struct Quorums {
+    std::uint32_t ack_quorum = 1;
+    std::uint32_t min_ack = 1;
+
+    bool operator==(const Quorums&) const = default;
+};
+
+inline Quorums quorums_of(const TopicConfig& config) {
+    return {config.ack_quorum, config.min_ack};
+}
+// Returns the quorums for a replication factor and the values of walrus.ack.quorum and
+// min.insync.replicas, if they are set.
+Quorums quorums_for(std::uint32_t replication_factor, std::optional<std::string_view> ack_quorum,
+                    std::optional<std::string_view> min_in_sync);
+// Returns the quorums that follow from the replication factor and the stored values.
+Quorums derived_quorums(const TopicConfig& config);
+// Sets both quorums to derived_quorums().
 void derive_quorums(TopicConfig& config);
+// Returns the number of replicas that a write requires.  A recovery lowers min_ack so that the
+// partition gets a leader and can be read, but a stored min.insync.replicas still binds writes.
+std::uint32_t required_in_sync(const TopicConfig& config);
+
+// Returns the replication factor that the partition is to reach as brokers join, or 0 if a request
+// has chosen its factor or its brokers.
+std::uint32_t target_factor(const TopicConfig& config);
 
 // Returns the config of a partition that has `current`, after partition 0 has changed to `first`.
 TopicConfig followed_config(const TopicConfig& first, const TopicConfig& current,

@@ -76,7 +76,7 @@ private:
         for (const broker::ConfigEntry& entry : topic.configs) {
             if (entry.is_default) continue;
             taken.push_back(entry);
-            const auto tried = configs_.of_new_topic(0, 1, taken);
+            const auto tried = configs_.of_adopted_topic(taken);
             if (tried) continue;
             taken.pop_back();
             log(LogLevel::kWarn,
@@ -84,7 +84,7 @@ private:
                             entry.name, entry.value, tried.error().message));
         }
         const cluster::Durability durability = durability_of(topic.durability);
-        cluster::TopicConfig config = *configs_.of_new_topic(0, 1, taken);
+        cluster::TopicConfig config = *configs_.of_adopted_topic(taken);
         if (config.durability == durability) return config;
         // Nobody may have said it, but the rest comes to something else now.
         config.settings["walrus.durability"] = wal::durability_class_name(topic.durability);

@@ -117,7 +117,7 @@ constexpr auto kDocumentedConfigs = std::to_array<DocumentedConfig>({
      "finished it. The cleanup policy must include `delete`."},
     {"walrus.replication.factor",
      "The replication factor, from 1 to 16. Changing it adds or removes replicas without a "
-     "reassignment."},
+     "reassignment. DescribeConfigs reports it only if the request asks for it by name."},
     {"walrus.retention.records",
      "Number of records per partition above which the oldest segments are deleted. -1 means no "
      "limit."},
