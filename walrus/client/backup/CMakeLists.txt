@@ -9,7 +9,7 @@ walrus_room(client_backup COLD
           records_file.cc restore.cc retention.cc send_records.cc store.cc survey.cc take.cc
           migration/acl_mirror.cc migration/active_groups.cc migration/batch_fetcher.cc
           migration/group_mirror.cc migration/migration.cc migration/record_comparison.cc
-          migration/record_mirror.cc migration/topic_mirror.cc copy_groups.cc
+          migration/record_mirror.cc migration/topic_mirror.cc copy_groups.cc principals.cc
   DEPS    walrus::base walrus::env walrus::protocol walrus::client
   PRIVATE_DEPS fmt::fmt nlohmann_json::nlohmann_json
   TESTS   manifest_test.cc store_test.cc

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "walrus/client/backup/permissions.h"
+
 namespace walrus::client::backup {
 namespace {
 
@@ -56,10 +58,11 @@ Configs wanted_configs(const Topic& topic, const Configs& defaults) {
                (usual != nullptr && *usual == config.second);
     });
     Configs wanted = with_overrides(std::move(inherited), topic.configs);
-    // A throttle names the source's brokers, and Walrus has only one message format.
+    // A throttle names the source's brokers, and Walrus has only one message format.  The
+    // replication factor has a field of its own in the request.
     std::erase_if(wanted, [](const auto& config) {
         return config.first.ends_with(".throttled.replicas") ||
-               config.first == "message.format.version";
+               config.first == "message.format.version" || config.first == kReplicationFactorConfig;
     });
     return wanted;
 }
@@ -83,9 +86,12 @@ Result<Configs> accepted_configs(const std::string& topic, const Configs& wanted
         accepted.pop_back();
         const Configs substitute = safe_substitute(name);
         substitutes = with_overrides(std::move(substitutes), substitute);
-        observer.warn(fmt::format("topic {}: config {}={} is not applied: {}{}", topic, name, value,
-                                  rejection_reason(status.error().message, name),
-                                  substitute.empty() ? "" : "; no limit applies in its place"));
+        WALRUS_RETURN_IF_ERROR(report_omission(
+            fmt::format(
+                "topic {}: config {}={} cannot be applied: {}{}; correct the source or the target",
+                topic, name, value, rejection_reason(status.error().message, name),
+                substitute.empty() ? "" : "; without it, no limit applies"),
+            observer));
     }
     return with_retention(std::move(accepted), std::move(substitutes));
 }

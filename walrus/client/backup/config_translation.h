@@ -11,8 +11,9 @@ namespace walrus::client::backup {
 // Returns the topic's own configs, and the inherited ones that differ from the target's `defaults`.
 Configs wanted_configs(const Topic& topic, const Configs& defaults);
 
-// Returns the part of `wanted` that `validate` accepts, and warns about the rest.  A rejected
-// retention config becomes unlimited retention, because the target's default could delete records.
+// Returns the part of `wanted` that `validate` accepts, and reports the rest as an omission.  A
+// rejected retention config becomes unlimited retention, because the target's default could delete
+// records.
 Result<Configs> accepted_configs(const std::string& topic, const Configs& wanted,
                                  const std::function<Status(const Configs&)>& validate,
                                  const Observer& observer);

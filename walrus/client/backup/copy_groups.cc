@@ -32,9 +32,11 @@ Result<std::set<std::string>> groups_with_configs(KafkaNodes& source, const Surv
         if (listed->error == ErrorCode::kNone) return names;
         if (listed->error != ErrorCode::kClusterAuthorizationFailed)
             return kafka_error(listed->error, "cannot list the groups that have configs");
-        observer.warn(
-            "the configs of groups that do not exist yet are not copied; grant the DescribeConfigs "
-            "permission on the source cluster to include them");
+        WALRUS_RETURN_IF_ERROR(
+            report_omission("the configs of groups that do not exist yet cannot be listed; grant "
+                            "the DescribeConfigs "
+                            "permission on the source cluster",
+                            observer));
     }
     for (const auto& [name, listing] : survey.listed_groups)
         if (!name.empty()) names.insert(name);
@@ -69,8 +71,10 @@ Status set_accepted_configs(KafkaNodes& target, const std::string& group,
         changed = change_group_configs(target, group, {change});
         if (changed) continue;
         if (changed.error().code != Errc::kInvalidArgument) return changed;
-        observer.warn(fmt::format("the group config {}={} is not copied: {}", change.first,
-                                  change.second.value_or(""), changed.error().message));
+        WALRUS_RETURN_IF_ERROR(report_omission(
+            fmt::format("the group config {}={} cannot be copied: {}; correct it in the source",
+                        change.first, change.second.value_or(""), changed.error().message),
+            observer));
     }
     return {};
 }
@@ -84,7 +88,7 @@ void keep_configs_of(const std::vector<Group>& groups, std::vector<GroupConfigs>
 }
 
 Status check_share_groups_are_supported(KafkaNodes& target, std::vector<Group>& share_groups,
-                                        bool allows_incomplete, const Observer& observer) {
+                                        const Observer& observer) {
     if (share_groups.empty()) return {};
     const auto probe = describe_share_group(target, share_groups.front().name);
     if (probe || probe.error().code == Errc::kNotFound) return {};
@@ -97,7 +101,7 @@ Status check_share_groups_are_supported(KafkaNodes& target, std::vector<Group>& 
         fmt::format("the share groups {} cannot be copied, because the target cluster does not "
                     "support share groups; upgrade all its brokers to cluster version 6",
                     fmt::join(names, ", ")),
-        allows_incomplete, observer);
+        observer);
 }
 
 Status set_start_offsets(KafkaNodes& target, const Group& share_group) {
@@ -128,10 +132,11 @@ Result<std::vector<GroupConfigs>> survey_group_configs(KafkaNodes& source, const
         if (!configs->empty()) all.push_back({group.name, std::move(*configs)});
     }
     if (!denied.empty())
-        observer.warn(
-            fmt::format("the configs of {} groups, such as {}, are not copied; grant the "
-                        "DescribeConfigs permission on all groups of the source to include them",
-                        denied.size(), denied.front()));
+        WALRUS_RETURN_IF_ERROR(report_omission(
+            fmt::format("the configs of {} groups, such as {}, cannot be read; grant the "
+                        "DescribeConfigs permission on all groups of the source",
+                        denied.size(), denied.front()),
+            observer));
     return all;
 }
 

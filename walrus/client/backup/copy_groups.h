@@ -21,13 +21,13 @@ void keep_configs_of(const std::vector<Group>& groups, std::vector<GroupConfigs>
 
 // Reports an omission (permissions.h) and clears `share_groups` if `target` cannot have them.
 Status check_share_groups_are_supported(KafkaNodes& target, std::vector<Group>& share_groups,
-                                        bool allows_incomplete, const Observer& observer);
+                                        const Observer& observer);
 
 // Sets the start offsets of one share group.  kBusy: the group has members.
 Status set_start_offsets(KafkaNodes& target, const Group& share_group);
 
 // Returns the configs that were set on groups, including groups that do not exist, sorted by group.
-// `survey` describes the same cluster.  Warns about configs that the principal may not read.
+// `survey` describes the same cluster.  Configs that the principal may not read are an omission.
 Result<std::vector<GroupConfigs>> survey_group_configs(KafkaNodes& source, const Survey& survey,
                                                        const Observer& observer);
 
@@ -37,8 +37,8 @@ enum class GroupConfigMode : std::uint8_t {
     kCompare,  // Change nothing.
 };
 
-// Copies the configs of one group, and never unsets a config.  Warns about each config that the
-// target rejects, and about each difference that `mode` leaves.
+// Copies the configs of one group, and never unsets a config.  A config that the target rejects is
+// an omission.  Warns about each difference that `mode` leaves.
 Status copy_group_configs(KafkaNodes& target, const GroupConfigs& source, GroupConfigMode mode,
                           const Observer& observer);
 

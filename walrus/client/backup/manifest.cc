@@ -230,6 +230,7 @@ public:
         text(json, "name", group.name);
         configs(json, "configs", group.configs);
     }
+    void take(const Json& json, std::string& omission) { text(json, "text", omission); }
     void take(const Json& json, SharedCursor& cursor) {
         text(json, "topic", cursor.topic);
         number(json, "offset", cursor.offset);
@@ -333,6 +334,19 @@ bool has_acls(const Manifest& manifest) {
     return !book || !book->acls.empty();
 }
 
+std::vector<std::string> omissions_of(const Manifest& manifest) {
+    if (!manifest.omissions.empty() || manifest.has_cursors ||
+        std::ranges::none_of(manifest.topics, is_walrus_topic))
+        return manifest.omissions;
+    return {
+        "it was taken without the admin API, so it lacks any shared cursors, users, ACLs and "
+        "quotas"};
+}
+
+bool is_walrus_topic(const Topic& topic) {
+    return effective_config(topic, "walrus.retention.records") != nullptr;
+}
+
 std::string encode(const Manifest& manifest) {
     Json json = {{"number", manifest.number}, {"taken_ms", manifest.taken_ms}};
     put_text(json, "cluster_id", manifest.cluster_id);
@@ -355,6 +369,11 @@ std::string encode(const Manifest& manifest) {
         json["share_groups"].push_back(share_group_json(group));
     for (const GroupConfigs& group : manifest.group_configs)
         json["group_configs"].push_back(to_json(group));
+    for (const std::string& omission : manifest.omissions) {
+        Json entry = Json::object();
+        put_text(entry, "text", omission);
+        json["omissions"].push_back(std::move(entry));
+    }
     const std::uint32_t version = manifest.share_groups.empty() && manifest.group_configs.empty()
                                       ? kFirstVersion
                                       : kShareGroupsVersion;
@@ -382,6 +401,7 @@ Result<Manifest> decode(std::string_view text) {
     fields.optional_count(json, "offsets_retention_minutes", manifest.offsets_retention_minutes);
     fields.share_groups(json, manifest.share_groups);
     if (json.contains("group_configs")) fields.list(json, "group_configs", manifest.group_configs);
+    if (json.contains("omissions")) fields.list(json, "omissions", manifest.omissions);
     if (!ok) return damaged("a field is missing or has an invalid value");
     if (std::ranges::adjacent_find(manifest.topics, std::greater_equal(), &Topic::name) !=
         manifest.topics.end())

@@ -100,6 +100,7 @@ struct Manifest {
     std::int64_t offsets_retention_minutes = 0;  // 0 if it is unknown.
     std::vector<Group> share_groups = {};
     std::vector<GroupConfigs> group_configs = {};
+    std::vector<std::string> omissions = {};  // Describes what the user allowed it to lack.
 
     bool operator==(const Manifest&) const = default;
 };
@@ -121,9 +122,14 @@ const std::string* find_config(const Configs& configs, std::string_view name);
 // Returns the topic's own value of a config, or else its inherited value, or null.
 const std::string* effective_config(const Topic& topic, std::string_view name);
 bool is_compacted(const Topic& topic);
+// Returns true if the configs of `topic` show that its cluster is Walrus.
+bool is_walrus_topic(const Topic& topic);
 
 // Returns true if `manifest.access` contains ACLs, or if its encoding is unknown and it may.
 bool has_acls(const Manifest& manifest);
+
+// Returns `manifest.omissions`, or what a backup of an earlier release is known to lack.
+std::vector<std::string> omissions_of(const Manifest& manifest);
 
 std::string encode(const Manifest& manifest);
 // kCorruption: it is damaged or cut short.  kUnsupported: a newer version wrote it.

@@ -50,6 +50,22 @@ std::vector<std::int32_t> leaders_of(const KafkaNodes& nodes, const std::string&
     return leaders;
 }
 
+// The config wins, because earlier releases recorded too low a factor while a broker was down.
+std::int32_t source_factor(const Topic& topic) {
+    const std::string* const config = find_config(topic.configs, kReplicationFactorConfig);
+    return parse_number<std::int16_t>(config != nullptr ? *config : "")
+        .value_or(static_cast<std::int16_t>(topic.replication_factor));
+}
+
+// In the source, a quorum above the replication factor counts as that factor.
+Configs with_quorums_up_to(Configs configs, std::int32_t factor) {
+    for (auto& [name, value] : configs)
+        if ((name == "min.insync.replicas" || name == "walrus.ack.quorum") &&
+            parse_number<std::int32_t>(value).value_or(0) > factor)
+            value = std::to_string(factor);
+    return configs;
+}
+
 // Walrus accepts a max.message.bytes above its own limit, and says so in the response.
 void warn_of_batch_limit(const std::string& topic, const std::string& response,
                          const Observer& observer) {
@@ -100,6 +116,7 @@ Status NewTopics::load_defaults(const std::string& prefix) {
     for (const CreateTopicResult& result : response->topics) {
         const Error error = kafka_error(result.error, "cannot read the default topic configs");
         if (error.code == Errc::kNotLeader || error.code == Errc::kTimeout) return error;
+        default_factor_ = result.replication_factor;
         if (!result.configs) continue;
         for (const CreatedTopicConfig& config : *result.configs)
             if (config.value) found.emplace_back(config.name, *config.value);
@@ -108,35 +125,32 @@ Status NewTopics::load_defaults(const std::string& prefix) {
     return {};
 }
 
-Result<std::int32_t> NewTopics::possible_replication_factor(const Topic& topic) {
-    // The config wins, because earlier releases recorded too low a factor while a broker was down.
-    const std::string* const config = find_config(topic.configs, kReplicationFactorConfig);
-    const std::int32_t factor = parse_number<std::int16_t>(config != nullptr ? *config : "")
-                                    .value_or(static_cast<std::int16_t>(topic.replication_factor));
-    const Status possible = send_create(topic, factor, {}, true);
-    if (possible) return factor;
-    if (possible.error().code != Errc::kInvalidArgument) return possible.error();
-    WALRUS_RETURN_IF_ERROR(send_create(topic, -1, {}, true));
-    observer_.warn(
-        fmt::format("topic {0}: the cluster has too few live brokers for replication "
-                    "factor {1}, so the topic gets the default factor; raise it later with "
-                    "`walrus-cli topics alter {0} --replication-factor {1}`",
-                    topic.name, factor));
-    return -1;
+Status NewTopics::check_replication_factor(const Topic& topic, std::int32_t factor) {
+    Status possible = send_create(topic, factor, {}, true);
+    if (possible || possible.error().code != Errc::kInvalidArgument) return possible;
+    WALRUS_RETURN_IF_ERROR(send_create(topic, 1, {}, true));
+    return Error{
+        Errc::kIo,
+        fmt::format("cannot copy topic {}: the cluster has too few brokers for its replication "
+                    "factor {}; add brokers, or accept fewer replicas with "
+                    "--max-replication-factor N",
+                    topic.name, factor)};
 }
 
 Status NewTopics::plan(const Topic& topic, bool exists) {
     if (!defaults_) WALRUS_RETURN_IF_ERROR(load_defaults(topic.name));
-    Plan planned{.wanted = wanted_configs(topic, *defaults_)};
+    const std::int32_t factor = std::min(source_factor(topic), max_factor_);
+    Plan planned{.replication_factor = factor,
+                 .wanted = with_quorums_up_to(wanted_configs(topic, *defaults_), factor)};
     if (exists) {
-        std::erase_if(planned.wanted,
-                      [](const auto& config) { return config.first == kReplicationFactorConfig; });
         const auto known = plans_.find(topic.name);
         if (known != plans_.end() && known->second.wanted == planned.wanted) return {};
     } else {
-        const auto factor = possible_replication_factor(topic);
-        if (!factor) return factor.error();
-        planned.replication_factor = *factor;
+        WALRUS_RETURN_IF_ERROR(check_replication_factor(topic, factor));
+        // An inherited factor stays inherited, so that it grows with the cluster.
+        if (find_config(topic.inherited_configs, kReplicationFactorConfig) != nullptr &&
+            factor <= default_factor_ && default_factor_ <= max_factor_)
+            planned.replication_factor = -1;
     }
     const auto validate = [&](const Configs& configs) {
         return exists ? send_alter({{topic.name, Changes(configs.begin(), configs.end())}}, true)
@@ -327,6 +341,14 @@ Status NewTopics::set_mark(const std::string& topic, const TopicMark& mark) {
 
 Status NewTopics::alter(const std::string& topic, const Configs& configs) {
     return send_alter({{topic, Changes(configs.begin(), configs.end())}}, false);
+}
+
+Result<bool> NewTopics::accepts(const std::string& topic, const Configs& configs) {
+    const Status status = nodes_.persist([&] {
+        return send_alter({{topic, Changes(configs.begin(), configs.end())}}, true);
+    });
+    if (!status && status.error().code != Errc::kInvalidArgument) return status.error();
+    return status.has_value();
 }
 
 Status NewTopics::remove(const std::string& topic) {

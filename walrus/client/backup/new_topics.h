@@ -28,15 +28,17 @@ std::uint32_t id_hash_of(const Topic& topic);
 // Used by one thread at a time.  `nodes` and `observer` must outlive it.
 class NewTopics {
 public:
-    // `owner` identifies the backup or the source cluster.
-    NewTopics(KafkaNodes& nodes, std::uint32_t owner, const Observer& observer)
-        : nodes_(nodes), observer_(observer), owner_(owner) {}
+    // `owner` identifies the backup or the source cluster.  No topic gets more replicas than
+    // `max_factor`.
+    NewTopics(KafkaNodes& nodes, std::uint32_t owner, std::int32_t max_factor,
+              const Observer& observer)
+        : nodes_(nodes), observer_(observer), owner_(owner), max_factor_(max_factor) {}
 
     // Returns the mark in a topic's configs, unless there is none or it has another owner.
     std::optional<TopicMark> mark_in(const Configs& configs) const;
 
-    // Checks that the cluster would accept `topic`, and changes nothing.  Warns about a replication
-    // factor or a config that the cluster rejects.  kNotLeader: the topic has just been created.
+    // Checks that the cluster would accept `topic`, and changes nothing.  A config that the cluster
+    // rejects is an omission (permissions.h).  kNotLeader: the topic has just been created.
     Status plan(const Topic& topic, bool exists);
     // Creates a planned topic, with each partition beginning at its start offset where possible.
     Status create(const Topic& topic);
@@ -52,6 +54,8 @@ public:
     Status set_mark(const std::string& topic, const TopicMark& mark);
     // Sets configs of an existing topic.
     Status alter(const std::string& topic, const Configs& configs);
+    // Returns true if the cluster would accept these configs for an existing topic.
+    Result<bool> accepts(const std::string& topic, const Configs& configs);
     // Deletes a topic, so that it can be copied again.
     Status remove(const std::string& topic);
 
@@ -72,8 +76,8 @@ private:
     Changes final_changes(const Configs& current, const Configs& real) const;
     // Reads the defaults by validating a topic whose name begins with `prefix`.
     Status load_defaults(const std::string& prefix);
-    // Returns the topic's replication factor, or -1 if the cluster has too few brokers for it.
-    Result<std::int32_t> possible_replication_factor(const Topic& topic);
+    // Fails if the cluster has too few brokers for `factor`.
+    Status check_replication_factor(const Topic& topic, std::int32_t factor);
     // These two send one request each.
     Status send_create(const Topic& topic, std::int32_t replication_factor, const Configs& configs,
                        bool validate_only);
@@ -85,6 +89,8 @@ private:
     KafkaNodes& nodes_;
     const Observer& observer_;
     const std::uint32_t owner_;
+    const std::int32_t max_factor_;
+    std::int32_t default_factor_ = 0;  // 0 means that it is unknown.
     std::optional<Configs> defaults_;
     std::map<std::string, Plan> plans_;
 };

@@ -13,8 +13,11 @@ struct Observer {
                                                                                   std::uint64_t) {};
     // Something that the user should know and that is no error.
     std::function<void(std::string_view text)> note = [](std::string_view) {};
-    // Reports that the result omits or changes something, although the operation continues.
+    // Reports something that needs the user's attention, although the operation continues.
     std::function<void(std::string_view text)> warn = [](std::string_view) {};
+    // Receives what the result lacks.  It is empty unless the user allows an incomplete result, and
+    // is called only through report_omission().
+    std::function<void(std::string_view text)> omit = {};
 };
 
 }  // namespace walrus::client::backup

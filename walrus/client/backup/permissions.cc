@@ -48,15 +48,15 @@ Result<std::set<std::string>> denied_topic_patterns(KafkaNodes& source,
 
 }  // namespace
 
-Status report_omission(const std::string& omission, bool is_allowed, const Observer& observer) {
-    if (!is_allowed)
+Status report_omission(const std::string& omission, const Observer& observer) {
+    if (!observer.omit)
         return Error{Errc::kIo,
                      fmt::format("{}, or pass --allow-incomplete to continue anyway", omission)};
-    observer.warn(omission);
+    observer.omit(omission);
     return {};
 }
 
-Status check_nothing_is_hidden(KafkaNodes& source, bool needs_all_topics, bool allows_incomplete,
+Status check_nothing_is_hidden(KafkaNodes& source, bool needs_all_topics,
                                const Observer& observer) {
     const auto has_acl_api = source.offers(ApiKey::kDescribeAcls);
     if (!has_acl_api) return has_acl_api.error();
@@ -72,7 +72,7 @@ Status check_nothing_is_hidden(KafkaNodes& source, bool needs_all_topics, bool a
         return report_omission(
             "consumer groups or topics of the source may be hidden, because the principal lacks "
             "the Describe permission on the cluster; grant that permission",
-            allows_incomplete, observer);
+            observer);
     if (!needs_all_topics) return {};
     const auto denied = denied_topic_patterns(source, *acls);
     if (!denied) return denied.error();
@@ -81,7 +81,7 @@ Status check_nothing_is_hidden(KafkaNodes& source, bool needs_all_topics, bool a
         fmt::format("topics of the source may be hidden, because the principal lacks the Describe "
                     "permission on the topics {}; grant Read and DescribeConfigs on them",
                     fmt::join(*denied, ", ")),
-        allows_incomplete, observer);
+        observer);
 }
 
 Status check_topic_permissions(const KafkaNodes& nodes, const std::string& topic,

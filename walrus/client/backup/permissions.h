@@ -11,12 +11,11 @@
 
 namespace walrus::client::backup {
 
-// Returns an error that explains `omission`, or only warns if the user allows an incomplete copy.
-Status report_omission(const std::string& omission, bool is_allowed, const Observer& observer);
+// Returns an error that explains `omission`, unless the user allows an incomplete copy.
+Status report_omission(const std::string& omission, const Observer& observer);
 
 // Reports an omission if the source may be hiding groups or, with `needs_all_topics`, topics.
-Status check_nothing_is_hidden(KafkaNodes& source, bool needs_all_topics, bool allows_incomplete,
-                               const Observer& observer);
+Status check_nothing_is_hidden(KafkaNodes& source, bool needs_all_topics, const Observer& observer);
 
 enum class ClusterRole : std::uint8_t { kSource, kTarget };
 

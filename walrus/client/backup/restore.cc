@@ -129,12 +129,23 @@ Status plan_topics(KafkaNodes& nodes, const std::vector<Topic>& topics, NewTopic
     return {};
 }
 
+Result<RetentionMode> retention_mode(const Manifest& manifest, NewTopics& creator,
+                                     const RestoreOptions& options) {
+    if (options.retention) return *options.retention;
+    if (manifest.topics.empty() || !is_walrus_topic(manifest.topics.front()))
+        return RetentionMode::kExtend;
+    const auto can_restart = creator.accepts(
+        manifest.topics.front().name, {{kRetentionStartConfig, std::to_string(options.now_ms)}});
+    if (!can_restart) return can_restart.error();
+    return *can_restart ? RetentionMode::kRestart : RetentionMode::kExtend;
+}
+
 Status finish_topics(KafkaNodes& nodes, const Manifest& manifest, NewTopics& creator,
                      const RestoreOptions& options) {
-    const bool is_of_walrus = !manifest.topics.empty() && is_walrus_topic(manifest.topics.front());
+    const auto mode = retention_mode(manifest, creator, options);
+    if (!mode) return mode.error();
     const RetentionReview review{
-        .mode = options.retention.value_or(is_of_walrus ? RetentionMode::kExact
-                                                        : RetentionMode::kExtend),
+        .mode = *mode,
         .served_ms = std::min(static_cast<std::int64_t>(manifest.taken_ms), options.now_ms),
         .now_ms = options.now_ms,
         .defaults = creator.defaults()};
@@ -205,6 +216,9 @@ Result<Manifest> restore(KafkaNodes& nodes, const Store& store, const RestoreOpt
     if (!read) return std::move(read).error();
     Manifest manifest = std::move(*read);
     const std::uint32_t mark = crc32c(as_bytes(encode(manifest)));
+    for (const std::string& omission : omissions_of(manifest))
+        options.observer.warn(
+            fmt::format("backup {} is incomplete: {}", manifest.number, omission));
     WALRUS_RETURN_IF_ERROR(choose_topics(options.topics, manifest));
     skip_internal_topics(manifest, options.observer);
     if (options.without_cursors) manifest.cursors.clear();
@@ -217,13 +231,12 @@ Result<Manifest> restore(KafkaNodes& nodes, const Store& store, const RestoreOpt
     if (!manifest.access.empty()) WALRUS_RETURN_IF_ERROR(options.check_access(manifest));
 
     if (!manifest.groups.empty())
-        WALRUS_RETURN_IF_ERROR(check_offsets_retention(nodes, manifest.offsets_retention_minutes,
-                                                       options.allows_incomplete,
-                                                       options.observer));
-    WALRUS_RETURN_IF_ERROR(check_share_groups_are_supported(
-        nodes, manifest.share_groups, options.allows_incomplete, options.observer));
+        WALRUS_RETURN_IF_ERROR(
+            check_offsets_retention(nodes, manifest.offsets_retention_minutes, options.observer));
+    WALRUS_RETURN_IF_ERROR(
+        check_share_groups_are_supported(nodes, manifest.share_groups, options.observer));
 
-    NewTopics topics(nodes, mark, options.observer);
+    NewTopics topics(nodes, mark, options.max_replication_factor, options.observer);
     ExistingTopics existing;
     WALRUS_RETURN_IF_ERROR(
         nodes.persist([&] { return plan_topics(nodes, manifest.topics, topics, existing); }));

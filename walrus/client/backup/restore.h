@@ -28,10 +28,9 @@ struct RestoreOptions {
     std::function<Status(const Manifest&)> check_access;
     std::function<Status(const std::string&)> add_access;
     bool without_users = false;
-    // The default is kExact for a backup of Walrus, whose source expires the same records.
+    // The default is kRestart for a backup of Walrus if the cluster supports that, or else kExtend.
     std::optional<RetentionMode> retention = {};
-    // A shorter retention of offsets, or a cluster without share groups, causes only a warning.
-    bool allows_incomplete = false;
+    std::int32_t max_replication_factor = INT16_MAX;
     std::int64_t now_ms = 0;
     Observer observer = {};
 };

@@ -191,7 +191,9 @@ Status check_size(KafkaNodes& nodes, const Topic& topic, const RetentionReview& 
     if (!size) return size.error();
     if (*size && **size <= limit) return {};
     const std::int64_t segment_bytes =
-        std::max<std::int64_t>(0, limit_of(topic, "segment.bytes", review));
+        review.mode == RetentionMode::kRestart
+            ? 0
+            : std::max<std::int64_t>(0, limit_of(topic, "segment.bytes", review));
     all.push_back({"retention.bytes", limit, std::max(size->value_or(0), limit + segment_bytes)});
     return {};
 }
@@ -233,6 +235,16 @@ Result<ConfigsByTopic> review_retention(KafkaNodes& nodes, const std::vector<Top
                                 topic.name, each.config, each.limit, unread_clause(each, commits)));
                 continue;
             }
+            if (review.mode == RetentionMode::kRestart && each.config == "retention.ms") {
+                raised[topic.name].emplace_back(kRetentionStartConfig,
+                                                std::to_string(review.now_ms));
+                observer.note(fmt::format(
+                    "topic {} has records beyond retention.ms={}{}, so its retention counts from "
+                    "now; "
+                    "to let them expire, delete the topic config {}",
+                    topic.name, each.limit, unread_clause(each, commits), kRetentionStartConfig));
+                continue;
+            }
             raised[topic.name].emplace_back(each.config, std::to_string(each.raised));
             observer.warn(fmt::format(
                 "topic {0} has records {5} {1}={2}{3}, which Walrus would expire sooner than "
@@ -263,7 +275,7 @@ Result<std::int64_t> offsets_retention_minutes(KafkaNodes& nodes) {
 }
 
 Status check_offsets_retention(KafkaNodes& target, std::int64_t source_minutes,
-                               bool allows_incomplete, const Observer& observer) {
+                               const Observer& observer) {
     const auto minutes = offsets_retention_minutes(target);
     if (!minutes) return minutes.error();
     if (*minutes == 0 || *minutes >= source_minutes) return {};
@@ -272,7 +284,7 @@ Status check_offsets_retention(KafkaNodes& target, std::int64_t source_minutes,
             "the source keeps the offsets of idle consumer groups for {0} minutes, but Walrus "
             "keeps them for {1}; set offsets_retention_minutes to {0} on all brokers",
             source_minutes, *minutes),
-        allows_incomplete, observer);
+        observer);
 }
 
 }  // namespace walrus::client::backup

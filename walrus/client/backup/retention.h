@@ -15,9 +15,13 @@
 namespace walrus::client::backup {
 
 enum class RetentionMode : std::uint8_t {
-    kExtend,  // Raise the limit of an affected topic, so that Walrus keeps the records as long.
-    kExact,   // Keep the source's limit, and report the loss.
+    kExtend,   // Raise the limit of an affected topic, so that Walrus keeps the records as long.
+    kRestart,  // Keep retention.ms, and let it count from now for a topic with expired records.
+    kExact,    // Keep the source's limit, and report the loss.
 };
+
+// The topic config with which kRestart delays the expiry.
+inline constexpr const char* kRetentionStartConfig = "walrus.retention.start.ms";
 
 struct RetentionReview {
     RetentionMode mode = RetentionMode::kExtend;
@@ -42,6 +46,6 @@ Result<std::int64_t> offsets_retention_minutes(KafkaNodes& nodes);
 
 // Reports an omission (permissions.h) if `target` keeps committed offsets for a shorter time.
 Status check_offsets_retention(KafkaNodes& target, std::int64_t source_minutes,
-                               bool allows_incomplete, const Observer& observer);
+                               const Observer& observer);
 
 }  // namespace walrus::client::backup

@@ -32,10 +32,15 @@ constexpr std::size_t kTopicsPerRequest = 100;
 
 // --- topics ---
 
+using ConfigNames =
+    std::optional<std::vector<std::string>>;  // No value selects all listed configs.
+
 struct TopicDescription {
     Configs configs;  // Only the configs that were set.
     Configs inherited;
     std::optional<std::int32_t> replication_factor;  // Only Walrus reports it.
+    bool has_default_factor = false;
+    std::int32_t inherited_min_in_sync = 0;
 };
 
 bool affects_stored_records(std::string_view name) {
@@ -46,9 +51,11 @@ bool affects_stored_records(std::string_view name) {
            name == "walrus.retention.records";
 }
 
-// The default rotation depends on how a topic was created, and a copy would get "replicas".
-bool is_unusual_rotation(const DescribedConfig& config) {
-    return config.name == "walrus.leader.rotation" && config.value != "replicas";
+// Returns true for an inherited value that a copy would lose to the target's default.
+bool is_worth_keeping(const DescribedConfig& config) {
+    return (config.name == "walrus.leader.rotation" && config.value == "cluster") ||
+           (config.name == "walrus.durability" && config.value == "disk") ||
+           (config.name == "remote.storage.enable" && config.value == "true");
 }
 
 std::string topic_id_text(const Uuid& id) {
@@ -59,26 +66,31 @@ TopicDescription description_of(const DescribedResource& resource) {
     TopicDescription description;
     for (const DescribedConfig& config : resource.configs) {
         if (!config.value) continue;
-        if (config.source == kDynamicTopicConfig)
-            description.configs.emplace_back(config.name, *config.value);
-        else if (affects_stored_records(config.name) || is_unusual_rotation(config))
-            description.inherited.emplace_back(config.name, *config.value);
-        if (config.name == kReplicationFactorConfig)
+        const bool is_own = config.source == kDynamicTopicConfig;
+        if (config.name == kReplicationFactorConfig) {
             description.replication_factor = parse_number<std::int32_t>(*config.value);
+            description.has_default_factor = !is_own;
+        } else if (is_own)
+            description.configs.emplace_back(config.name, *config.value);
+        else if (affects_stored_records(config.name) || is_worth_keeping(config))
+            description.inherited.emplace_back(config.name, *config.value);
+        else if (config.name == "min.insync.replicas")
+            description.inherited_min_in_sync =
+                parse_number<std::int32_t>(*config.value).value_or(0);
     }
     std::ranges::sort(description.configs);
-    std::ranges::sort(description.inherited);
     return description;
 }
 
 // Sends one DescribeConfigs request and appends its results to `all`.
-Status describe(KafkaNodes& nodes, std::span<const std::string> topics,
+Status describe(KafkaNodes& nodes, std::span<const std::string> topics, const ConfigNames& configs,
                 std::vector<TopicDescription>& all) {
     const auto link = nodes.controller();
     if (!link) return link.error();
     DescribeConfigsRequest request;
     for (const std::string& topic : topics)
-        request.resources.push_back({.type = kTopicResourceType, .name = topic});
+        request.resources.push_back(
+            {.type = kTopicResourceType, .name = topic, .config_names = configs});
     const auto answer = (*link)->ask<DescribeConfigsResponse>(request, kDescribeConfigsVersion);
     if (!answer) return answer.error();
     std::vector<TopicDescription> found;
@@ -97,14 +109,32 @@ Status describe(KafkaNodes& nodes, std::span<const std::string> topics,
 }
 
 Result<std::vector<TopicDescription>> describe_all(KafkaNodes& nodes,
-                                                   const std::vector<std::string>& topics) {
+                                                   const std::vector<std::string>& topics,
+                                                   const ConfigNames& configs = {}) {
     std::vector<TopicDescription> all;
     while (all.size() < topics.size()) {
         const auto rest = std::span(topics).subspan(all.size());
         const auto some = rest.first(std::min(rest.size(), kTopicsPerRequest));
-        WALRUS_RETURN_IF_ERROR(nodes.persist([&] { return describe(nodes, some, all); }));
+        WALRUS_RETURN_IF_ERROR(nodes.persist([&] { return describe(nodes, some, configs, all); }));
     }
     return all;
+}
+
+// Replaces the lengths of the replica lists, which can differ from the configured factors, and
+// records which topics have an inherited factor.  Walrus reports that config only by name.
+Status read_replication_factors(KafkaNodes& nodes, std::vector<Topic>& topics) {
+    const auto descriptions =
+        describe_all(nodes, names_of(topics), std::vector{std::string(kReplicationFactorConfig)});
+    if (!descriptions) return descriptions.error();
+    for (std::size_t i = 0; i < topics.size(); ++i) {
+        const TopicDescription& description = (*descriptions)[i];
+        if (!description.replication_factor) continue;
+        topics[i].replication_factor = *description.replication_factor;
+        if (description.has_default_factor)
+            topics[i].inherited_configs.emplace_back(
+                kReplicationFactorConfig, std::to_string(*description.replication_factor));
+    }
+    return {};
 }
 
 // Returns the topics to back up, with the longest replica list as the replication factor.
@@ -284,21 +314,18 @@ Result<std::vector<Configs>> topic_configs(KafkaNodes& nodes,
     return all;
 }
 
-Status check_groups_can_be_copied(const Survey& survey, bool allows_incomplete,
-                                  const Observer& observer) {
+Status check_groups_can_be_copied(const Survey& survey, const Observer& observer) {
     for (const std::string& group : survey.unreadable_share_groups)
-        observer.warn(fmt::format(
-            "share group {} is not copied, because the source does not report its start offsets",
-            group));
+        WALRUS_RETURN_IF_ERROR(report_omission(
+            fmt::format("share group {} cannot be copied, because the source does not report its "
+                        "start offsets; upgrade the source to Kafka 4.1",
+                        group),
+            observer));
     if (!survey.has_unnamed_group) return {};
     return report_omission(
         "the source has committed offsets for the empty group id, which Walrus does not support; "
         "give those consumers a group.id, and commit their offsets under it",
-        allows_incomplete, observer);
-}
-
-bool is_walrus_topic(const Topic& topic) {
-    return effective_config(topic, "walrus.retention.records") != nullptr;
+        observer);
 }
 
 bool still_exists(const KafkaNodes& nodes, const Topic& topic) {
@@ -315,15 +342,26 @@ Result<Survey> survey_cluster(KafkaNodes& nodes, const std::set<std::string>& se
     const std::vector<std::string> names = names_of(survey.topics);
     auto descriptions = describe_all(nodes, names);
     if (!descriptions) return std::move(descriptions).error();
-    bool is_walrus = false;
+    bool has_factors = false;  // Release 0.6.0 lists the factor among the configs.
     for (std::size_t i = 0; i < names.size(); ++i) {
         TopicDescription& description = (*descriptions)[i];
         survey.topics[i].configs = std::move(description.configs);
         survey.topics[i].inherited_configs = std::move(description.inherited);
         if (!description.replication_factor) continue;
-        // The config is exact.  The replica lists can be shorter while a broker is down.
         survey.topics[i].replication_factor = *description.replication_factor;
-        is_walrus = true;
+        has_factors = true;
+    }
+    const bool is_walrus = has_factors || std::ranges::any_of(survey.topics, is_walrus_topic);
+    if (is_walrus && !has_factors)
+        WALRUS_RETURN_IF_ERROR(read_replication_factors(nodes, survey.topics));
+    for (std::size_t i = 0; i < names.size(); ++i) {
+        // A copy gets a majority of its replicas by default, so only a higher minimum matters.
+        Topic& topic = survey.topics[i];
+        const std::int32_t minimum =
+            std::min((*descriptions)[i].inherited_min_in_sync, topic.replication_factor);
+        if (minimum > topic.replication_factor / 2 + 1)
+            topic.inherited_configs.emplace_back("min.insync.replicas", std::to_string(minimum));
+        std::ranges::sort(topic.inherited_configs);
     }
     WALRUS_RETURN_IF_ERROR(is_walrus ? add_walrus_groups(nodes, survey)
                                      : add_kafka_groups(nodes, survey));

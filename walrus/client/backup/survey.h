@@ -38,13 +38,9 @@ struct Survey {
 // metadata and retry.  If `selected` is not empty, other topics and their offsets are left out.
 Result<Survey> survey_cluster(KafkaNodes& nodes, const std::set<std::string>& selected = {});
 
-// Reports an omission (permissions.h) if the survey found offsets that Walrus cannot store.  Warns
-// about each share group whose start offsets could not be read.
-Status check_groups_can_be_copied(const Survey& survey, bool allows_incomplete,
-                                  const Observer& observer);
-
-// Returns true if the configs of `topic` show that its cluster is Walrus.
-bool is_walrus_topic(const Topic& topic);
+// Reports an omission (permissions.h) if the survey found offsets that Walrus cannot store, or
+// share groups whose start offsets could not be read.
+Status check_groups_can_be_copied(const Survey& survey, const Observer& observer);
 
 // Returns true if the last refresh() of `nodes` lists `topic` with the same topic id.
 bool still_exists(const KafkaNodes& nodes, const Topic& topic);

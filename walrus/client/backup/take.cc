@@ -9,8 +9,10 @@
 #include "walrus/client/backup/copy_groups.h"
 #include "walrus/client/backup/partitions.h"
 #include "walrus/client/backup/permissions.h"
+#include "walrus/client/backup/principals.h"
 #include "walrus/client/backup/retention.h"
 #include "walrus/client/backup/survey.h"
+#include "walrus/client/group_requests.h"
 
 namespace walrus::client::backup {
 namespace {
@@ -180,37 +182,69 @@ void forget_others(Manifest& manifest) {
                   [&](const SharedCursor& cursor) { return !is_saved(cursor.topic); });
 }
 
+// A source without Walrus topics may be Kafka, which has no admin API.  It needs none if it has no
+// users, ACLs or quotas.
+Status add_access(KafkaNodes& nodes, Result<std::string> access, Manifest& manifest) {
+    if (access) {
+        manifest.access = *std::move(access);
+        return {};
+    }
+    if (std::ranges::none_of(manifest.topics, is_walrus_topic)) {
+        const auto users = with_retries(nodes, [&] { return list_users_and_quotas(nodes); });
+        if (!users) return users.error();
+        const auto has_acls = with_retries(nodes, [&] { return lists_acls(nodes); });
+        if (!has_acls) return has_acls.error();
+        if (users->names.empty() && !users->is_denied && !*has_acls) return {};
+    }
+    return Error{
+        Errc::kIo,
+        fmt::format("cannot back up the users, ACLs and quotas, which only the admin API of Walrus "
+                    "provides: {}; "
+                    "check --admin and --admin-token-file, or leave them out with --without-users",
+                    access.error().message)};
+}
+
+Status add_cursors(Result<std::vector<SharedCursor>> cursors, Manifest& manifest) {
+    manifest.has_cursors = cursors.has_value();
+    if (cursors) manifest.cursors = *std::move(cursors);
+    if (manifest.has_cursors || std::ranges::none_of(manifest.topics, is_walrus_topic)) return {};
+    return Error{
+        Errc::kIo,
+        fmt::format("cannot back up the text protocol's shared cursors: {}; check --admin and "
+                    "--admin-token-file, or leave them out with --without-cursors",
+                    cursors.error().message)};
+}
+
+// Returns the options with an observer that records the allowed omissions in `manifest`.
+TakeOptions recording_omissions(TakeOptions options, Manifest& manifest) {
+    if (options.without_users)
+        manifest.omissions.emplace_back("users, ACLs and quotas were left out (--without-users)");
+    if (options.without_cursors)
+        manifest.omissions.emplace_back("shared cursors were left out (--without-cursors)");
+    if (!options.observer.omit) return options;
+    options.observer.omit = [&manifest, omit = options.observer.omit](std::string_view text) {
+        if (std::ranges::count(manifest.omissions, text) == 0)
+            manifest.omissions.emplace_back(text);
+        omit(text);
+    };
+    return options;
+}
+
 Status survey(KafkaNodes& nodes, const TakeOptions& options, Manifest& manifest) {
-    WALRUS_RETURN_IF_ERROR(nodes.persist([&] {
-        return check_nothing_is_hidden(nodes, true, options.allows_incomplete, options.observer);
-    }));
+    WALRUS_RETURN_IF_ERROR(
+        nodes.persist([&] { return check_nothing_is_hidden(nodes, true, options.observer); }));
     const auto minutes = offsets_retention_minutes(nodes);
     if (!minutes) return minutes.error();
     manifest.offsets_retention_minutes = *minutes;
     // This request comes first, because it makes the broker catch up with the controller.
-    const auto access = options.access();
-    auto cursors = options.cursors();
-    manifest.has_cursors = cursors.has_value();
-    if (cursors)
-        manifest.cursors = std::move(*cursors);
-    else
-        options.observer.warn(
-            fmt::format("the backup does not include the text protocol's shared cursors, which "
-                        "require the admin API of a Walrus broker (--admin): {}",
-                        cursors.error().message));
-    manifest.access = access.value_or("");
-    if (!access)
-        options.observer.warn(
-            fmt::format("the backup does not include users, ACLs and quotas, which require the "
-                        "admin API of a Walrus broker (--admin): {}",
-                        access.error().message));
+    auto access = options.without_users ? std::string() : options.access();
+    auto cursors = options.without_cursors ? std::vector<SharedCursor>() : options.cursors();
     Survey listed;
     const auto look = [&]() -> Status {
         WALRUS_RETURN_IF_ERROR(nodes.refresh());
         auto found = survey_cluster(nodes);
         if (!found) return std::move(found).error();
-        WALRUS_RETURN_IF_ERROR(
-            check_groups_can_be_copied(*found, options.allows_incomplete, options.observer));
+        WALRUS_RETURN_IF_ERROR(check_groups_can_be_copied(*found, options.observer));
         manifest.topics = std::move(found->topics);
         manifest.groups = std::move(found->groups);
         manifest.share_groups = std::move(found->share_groups);
@@ -219,6 +253,9 @@ Status survey(KafkaNodes& nodes, const TakeOptions& options, Manifest& manifest)
         return look_up_ends(nodes, manifest.topics);
     };
     WALRUS_RETURN_IF_ERROR(between_commits(nodes, look));
+    WALRUS_RETURN_IF_ERROR(add_access(nodes, std::move(access), manifest));
+    WALRUS_RETURN_IF_ERROR(add_cursors(std::move(cursors), manifest));
+    manifest.has_cursors = manifest.has_cursors && !options.without_cursors;
     auto configs = survey_group_configs(nodes, listed, options.observer);
     if (!configs) return std::move(configs).error();
     manifest.group_configs = std::move(*configs);
@@ -238,7 +275,7 @@ Result<Taken> take(KafkaNodes& nodes, Store& store, const TakeOptions& options) 
     Manifest& manifest = taken.manifest;
     manifest.number = store.next_number();
     manifest.cluster_id = nodes.metadata().cluster_id.value_or("");
-    WALRUS_RETURN_IF_ERROR(survey(nodes, options, manifest));
+    WALRUS_RETURN_IF_ERROR(survey(nodes, recording_omissions(options, manifest), manifest));
     for (const Topic& topic : manifest.topics)
         WALRUS_RETURN_IF_ERROR(check_topic_permissions(nodes, topic.name, ClusterRole::kSource));
     note_deleted(last, manifest.topics, options.observer);

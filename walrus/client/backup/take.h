@@ -21,7 +21,8 @@ struct TakeOptions {
     std::function<Result<std::vector<SharedCursor>>()> cursors;
     std::function<Result<std::string>()> access;  // The same of users, rules and limits.
     std::uint64_t bytes_per_s = 0;                // 0 means no limit.
-    bool allows_incomplete = false;  // Topics and groups that may be hidden cause only a warning.
+    bool without_cursors = false;
+    bool without_users = false;
     Observer observer = {};
 };
 

@@ -31,6 +31,7 @@ struct BackupArguments {
     bool without_cursors = false;
     bool without_users = false;
     bool allows_incomplete = false;
+    std::int32_t max_replication_factor = INT16_MAX;
     std::uint64_t bytes_per_s = 0;
     std::optional<backup::RetentionMode> retention;
 };
@@ -79,7 +80,8 @@ Json summary_json(const backup::Manifest& manifest) {
             {"bytes", totals.bytes},
             {"groups", totals.groups},
             {"has_users", !manifest.access.empty()},
-            {"share_groups", manifest.share_groups.size()}};
+            {"share_groups", manifest.share_groups.size()},
+            {"omissions", backup::omissions_of(manifest)}};
 }
 
 constexpr const char* kAccessPage = "/v1/access";
@@ -91,7 +93,21 @@ Status access_status(const Result<HttpAnswer>& answer, const std::string& advice
                                         answer->status, answer->body, advice)};
 }
 
-Result<std::string> read_access(const Context& context) {
+// Fails if --admin is known to belong to another cluster than --kafka.
+Status check_same_cluster(const Context& context, const KafkaNodes& nodes) {
+    const auto response = context.get("/v1/node");
+    if (!response) return response.error();
+    const Json node = Json::parse(response->body, nullptr, false);
+    const std::string id = nodes.metadata().cluster_id.value_or("");
+    if (!node.is_object() || !node.contains("cluster_id") || node["cluster_id"] == id) return {};
+    return Error{
+        Errc::kIo,
+        fmt::format("the admin API at {} does not belong to cluster {}, which --kafka names",
+                    context.admin_address, id)};
+}
+
+Result<std::string> read_access(const Context& context, const KafkaNodes& nodes) {
+    WALRUS_RETURN_IF_ERROR(check_same_cluster(context, nodes));
     const auto answer = context.get(kAccessPage);
     WALRUS_RETURN_IF_ERROR(access_status(answer));
     // Whoever reads the secrets can try passwords against them.
@@ -120,14 +136,17 @@ public:
     Told(const Context& context, const char* what)
         : context_(context), progress_(context.progress, what) {}
 
-    backup::Observer observer() {
-        return {.progress = [this](std::uint64_t records,
-                                   std::uint64_t bytes) { progress_.update(records, bytes); },
-                .note = [this](std::string_view text) { context_.note(record(text)); },
-                .warn =
-                    [this](std::string_view text) {
-                        if (warnings_.emplace(text).second) context_.warn(record(text));
-                    }};
+    backup::Observer observer(bool allows_incomplete = false) {
+        backup::Observer all{
+            .progress = [this](std::uint64_t records,
+                               std::uint64_t bytes) { progress_.update(records, bytes); },
+            .note = [this](std::string_view text) { context_.note(record(text)); },
+            .warn =
+                [this](std::string_view text) {
+                    if (warnings_.emplace(text).second) context_.warn(record(text));
+                }};
+        if (allows_incomplete) all.omit = all.warn;
+        return all;
     }
     void clear() { progress_.clear(); }
     const Json& notes() const { return notes_; }
@@ -156,13 +175,18 @@ ExitCode take_backup(const Context& context, const BackupArguments& arguments) {
     auto store = backup::Store::open_to_add(env::posix_env(), arguments.directory);
     if (!store) return context.fail(store.error());
     Told told(context, "backup");
-    const auto taken = backup::take(**nodes, *store,
-                                    {.clock = system_clock(),
-                                     .cursors = [&] { return read_shared_cursors(context); },
-                                     .access = [&] { return read_access(context); },
-                                     .bytes_per_s = arguments.bytes_per_s,
-                                     .allows_incomplete = arguments.allows_incomplete,
-                                     .observer = told.observer()});
+    const auto taken =
+        backup::take(**nodes, *store,
+                     {.clock = system_clock(),
+                      .cursors = [&]() -> Result<std::vector<backup::SharedCursor>> {
+                          WALRUS_RETURN_IF_ERROR(check_same_cluster(context, **nodes));
+                          return read_shared_cursors(context);
+                      },
+                      .access = [&] { return read_access(context, **nodes); },
+                      .bytes_per_s = arguments.bytes_per_s,
+                      .without_cursors = arguments.without_cursors,
+                      .without_users = arguments.without_users,
+                      .observer = told.observer(arguments.allows_incomplete)});
     told.clear();
     if (!taken) return context.fail(taken.error());
     if (context.json()) {
@@ -216,6 +240,7 @@ ExitCode verify_backups(const Context& context, const BackupArguments& arguments
     std::uint64_t bytes = 0;
     Json all = Json::array();
     std::vector<std::string> damage;
+    std::string incomplete;
     for (const std::uint32_t number : store->numbers()) {
         std::set<std::string> faults;
         const auto manifest = store->read(number);
@@ -235,7 +260,13 @@ ExitCode verify_backups(const Context& context, const BackupArguments& arguments
                 }
         for (const std::string& fault : faults)
             damage.push_back(fmt::format("backup {}: {}", number, fault));
-        all.push_back({{"number", number}, {"intact", faults.empty()}, {"damage", faults}});
+        const std::vector<std::string> omissions = backup::omissions_of(checked);
+        for (const std::string& omission : omissions)
+            incomplete += fmt::format("backup {} is incomplete: {}\n", number, omission);
+        all.push_back({{"number", number},
+                       {"intact", faults.empty()},
+                       {"damage", faults},
+                       {"omissions", omissions}});
     }
     told.clear();
     if (context.json())
@@ -243,6 +274,7 @@ ExitCode verify_backups(const Context& context, const BackupArguments& arguments
     else if (damage.empty())
         std::cout << fmt::format("intact: backups {}, records {}, {:.1f} MiB\n", all.size(),
                                  records, static_cast<double>(bytes) / (1 << 20));
+    if (!context.json()) std::cout << incomplete;
     ExitCode code = context.finish();
     for (const std::string& fault : damage) code = context.fail({Errc::kCorruption, fault});
     return code;
@@ -262,6 +294,7 @@ ExitCode restore_backup(const Context& context, const BackupArguments& arguments
             access_status(context.get(kAccessPage),
                           "; restoring the backup's users, ACLs and quotas requires access to the "
                           "admin API (--admin), or pass --without-users to skip them"));
+        WALRUS_RETURN_IF_ERROR(check_same_cluster(context, **nodes));
         if (!backup::has_acls(manifest)) return {};
         const std::vector<std::string> warnings = acl_enforcement_warnings(**nodes);
         for (const std::string& warning : warnings) told.observer().warn(warning);
@@ -271,7 +304,10 @@ ExitCode restore_backup(const Context& context, const BackupArguments& arguments
     const backup::RestoreOptions chosen{
         .number = arguments.number,
         .topics = arguments.topics,
-        .check_cursors = [&] { return check_cursor_doors(context); },
+        .check_cursors = [&]() -> Status {
+            WALRUS_RETURN_IF_ERROR(check_cursor_doors(context));
+            return check_same_cluster(context, **nodes);
+        },
         .move_cursors =
             [&](const backup::Manifest& manifest) {
                 return move_shared_cursors(context, *store, manifest);
@@ -281,9 +317,9 @@ ExitCode restore_backup(const Context& context, const BackupArguments& arguments
         .add_access = [&](const std::string& bytes) { return write_access(context, bytes); },
         .without_users = arguments.without_users,
         .retention = arguments.retention,
-        .allows_incomplete = arguments.allows_incomplete,
+        .max_replication_factor = arguments.max_replication_factor,
         .now_ms = static_cast<std::int64_t>(system_clock().wall_ms()),
-        .observer = told.observer()};
+        .observer = told.observer(arguments.allows_incomplete)};
     const auto restored = backup::restore(**nodes, *store, chosen);
     told.clear();
     if (!restored) return context.fail(restored.error());
@@ -328,14 +364,19 @@ void add_backup(CLI::App& app, Context& context) {
         "  walrus-cli backup list /backups/walrus\n\n"
         "The cluster stays available during a backup. A later backup into the same directory is\n"
         "incremental, and never changes earlier backups, even if it is interrupted.\n"
-        "The source can also be Apache Kafka. Its internal topics, users, ACLs and quotas are not\n"
-        "backed up.");
+        "The source can also be Apache Kafka. Its internal topics are not backed up, and it\n"
+        "requires --without-users if it has users, ACLs or quotas.");
     taking->require_subcommand(0, 1);
     taking->add_option("directory", arguments->directory,
                        "Backup directory; created if it does not exist");
     add_rate_option(*taking, arguments->bytes_per_s);
-    taking->add_flag("--allow-incomplete", arguments->allows_incomplete,
-                     "Continue even if missing permissions may hide topics or consumer groups");
+    taking->add_flag("--without-cursors", arguments->without_cursors,
+                     "Leave out the text protocol's shared cursors");
+    taking->add_flag("--without-users", arguments->without_users,
+                     "Leave out users, ACLs and quotas");
+    taking->add_flag(
+        "--allow-incomplete", arguments->allows_incomplete,
+        "Continue even if missing permissions may hide topics, groups or group configs");
 
     const auto add = [&](const char* name, const char* help, BackupVerb run) {
         CLI::App* verb = taking->add_subcommand(name, help);
@@ -378,11 +419,12 @@ void add_backup(CLI::App& app, Context& context) {
     restoring->add_flag("--without-users", arguments->without_users,
                         "Do not restore users, ACLs and quotas");
     add_retention_option(*restoring, arguments->retention,
-                         "extend, or exact for a backup of Walrus");
+                         "extend, but in a backup of Walrus, retention.ms counts from the restore");
+    add_factor_option(*restoring, arguments->max_replication_factor);
     restoring->add_flag(
         "--allow-incomplete", arguments->allows_incomplete,
-        "Continue even if the cluster expires committed offsets sooner than the source, or does "
-        "not support share groups");
+        "Continue even if the cluster rejects a config, expires committed offsets sooner than the "
+        "source, or does not support share groups");
     on_chosen(restoring, context, arguments, restore_backup);
 }
 

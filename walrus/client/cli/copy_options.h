@@ -18,6 +18,14 @@ inline void add_rate_option(CLI::App& command, std::uint64_t& bytes_per_s) {
         ->transform(CLI::AsSizeValue(true).description("SIZE"));
 }
 
+inline void add_factor_option(CLI::App& command, std::int32_t& max_factor) {
+    command
+        .add_option("--max-replication-factor", max_factor,
+                    "Lower each topic's replication factor, min.insync.replicas and ack quorum to "
+                    "at most this number (default: fail if the cluster has too few brokers)")
+        ->check(CLI::Range(1, 100));
+}
+
 inline void add_retention_option(CLI::App& command, std::optional<backup::RetentionMode>& mode,
                                  const std::string& default_text) {
     const auto set = [&mode](const std::string& word) {

@@ -28,6 +28,7 @@ struct MigrateArguments {
     std::string quiet_period = "1500ms";
     bool cut_over = false;
     bool verify = false;
+    bool allows_incomplete = false;
 };
 
 // One run of the command.
@@ -43,6 +44,7 @@ public:
         observer_.warn = [this](std::string_view text) {
             if (warnings_.emplace(text).second) context_.warn(text);
         };
+        if (arguments.allows_incomplete) observer_.omit = observer_.warn;
     }
 
     // Runs until the cut-over or the verification is complete, or until an interrupt.  It waits for
@@ -333,10 +335,15 @@ void add_migrate(CLI::App& app, Context& context) {
         ->capture_default_str();
     add_rate_option(*command, options.bytes_per_s);
     add_retention_option(*command, arguments->retention, "extend");
-    command->add_flag("--allow-incomplete", options.allows_incomplete,
-                      "Continue even if missing permissions may hide topics or consumer groups, if "
-                      "Walrus expires committed offsets sooner than the source or does not support "
-                      "share groups, or if it has deleted records since the cut-over");
+    add_factor_option(*command, options.max_replication_factor);
+    command->add_flag("--without-acls", options.without_acls, "Do not copy ACLs");
+    command->add_flag("--without-users", options.without_users,
+                      "Continue even if Walrus lacks SCRAM users or quotas of the source");
+    command->add_flag(
+        "--allow-incomplete", arguments->allows_incomplete,
+        "Continue even if missing permissions may hide something, if Walrus rejects a "
+        "config, an ACL or share groups, if it expires committed offsets sooner than "
+        "the source, or if it has deleted records since the cut-over");
     add_source_options(command, arguments.get());
     command->callback([&context, arguments] {
         context.work = [&context, arguments] { return migrate_cluster(context, *arguments); };

@@ -10,8 +10,9 @@ from pathlib import Path
 
 from lib.catching_up import await_current_metadata
 from lib.fake_kafka import FakeKafka
-from lib.kafka_wire import crc32c
+from lib.kafka_wire import Wire, crc32c
 from lib.one_and_three import Served, on_one_and_three, run_tests, start_cluster
+from lib.partition_requests import describe_replicas
 from lib.ports import free_port
 from lib.walrusd_process import PATIENCE_S, Walrusd
 
@@ -59,8 +60,8 @@ class KafkaAsSource(unittest.TestCase):
     def test_the_groups_of_all_brokers_are_saved_and_internal_topics_are_not(self) -> None:
         done = self.backup("60s")
         self.assertEqual(done.returncode, 0, done.stderr)
-        self.assertIn("does not include users, ACLs and quotas", done.stderr)
         manifest = read_manifest(self.directory)
+        self.assertNotIn("omissions", manifest)
         self.assertEqual([group["name"] for group in manifest["groups"]], list(self.kafka.groups))
         self.assertEqual([(topic["name"], topic["replication_factor"])
                           for topic in manifest["topics"]], [("orders", 2)])
@@ -104,12 +105,12 @@ class ReplicationFactor(Served):
     def setUp(self) -> None:
         self.directory = self.enterContext(tempfile.TemporaryDirectory())
 
-    def restored_factor(self, topic: str) -> str:
+    def restored_factor(self, topic: str) -> int:
         await_current_metadata(self.servers)
         cli(self.servers[0], "restore", self.directory, "--topics", topic)
         await_current_metadata(self.servers)
-        configs = json.loads(cli(self.servers[0], "-o", "json", "topics", "config", topic).stdout)
-        return next(c["value"] for c in configs if c["name"] == "walrus.replication.factor")
+        with Wire(self.servers[0].kafka) as client:
+            return len(describe_replicas(client, topic).replicas)
 
     def brokers(self) -> list[str]:
         listed = cli(self.servers[0], "-o", "json", "cluster", "nodes").stdout
@@ -140,7 +141,7 @@ class ReplicationFactor(Served):
                          ["billing"])
         self.until("three brokers", lambda: self.brokers() == ["live"] * 3)
         cli(first, "--yes", "topics", "delete", "orders")
-        self.assertEqual(self.restored_factor("orders"), "3")
+        self.assertEqual(self.restored_factor("orders"), 3)
 
     def test_a_backup_of_an_earlier_release_is_corrected(self) -> None:
         """Such a backup can have Kafka's internal topics, and too low a factor."""
@@ -159,7 +160,7 @@ class ReplicationFactor(Served):
         self.assertEqual(json.loads(done.stdout)["topics"], ["old"])
         self.assertIn("topic __transaction_state is internal to Kafka", done.stderr)
         cli(self.servers[0], "--yes", "topics", "delete", "old")
-        self.assertEqual(self.restored_factor("old"), "3")
+        self.assertEqual(self.restored_factor("old"), 3)
 
     def test_a_rejected_retention_config_never_falls_back_to_deleting(self) -> None:
         empty = {"start_offset": 0, "end_offset": 0, "last_base_offset": -1, "last_crc32c": 0,
@@ -169,7 +170,12 @@ class ReplicationFactor(Served):
             "cursors": [], "topics": [{"name": "odd", "replication_factor": 3,
                                        "configs": {"cleanup.policy": "archive"},
                                        "partitions": [empty]}]})
-        self.assertIn("no limit applies", cli(self.servers[0], "restore", self.directory).stderr)
+        self.until("three brokers", lambda: self.brokers() == ["live"] * 3)
+        done = run_cli("--kafka", self.servers[0].kafka, "restore", self.directory)
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("cleanup.policy=archive cannot be applied", done.stderr)
+        done = cli(self.servers[0], "restore", self.directory, "--allow-incomplete")
+        self.assertIn("no limit applies", done.stderr)
         await_current_metadata(self.servers)
         self.until("unlimited retention", lambda: re.search(
             r"(?m)^retention.ms +-1", cli(self.servers[0], "topics", "config", "odd").stdout))

@@ -19,9 +19,10 @@ from confluent_kafka import Consumer, Producer, TopicPartition
 from lib.changing_source import (commit, committed, delete_group, delete_topic,
                                  migrate_changing_source, records)
 from lib.kafka_wire import Wire, batch, text
-from lib.one_and_three import SMALL
+from lib.one_and_three import SMALL, TOLERATE_PAUSES, start_cluster
 from lib.partition_requests import (EARLIEST, LATEST, alter_configs, delete_records,
                                     describe_configs, keyed_record, list_offset)
+from lib.ports import free_port
 from lib.record_batches import GZIP, batch_at, record, seal
 from lib.server_case import ServerCase
 from lib.share_member import share_member
@@ -392,7 +393,9 @@ class Migration(TwoClusters):
         self.old.ask(ALTER_CLIENT_QUOTAS, 0, struct.pack(">ii", 1, 1) + text("user") +
                      text("ANONYMOUS") + struct.pack(">i", 1) + text("consumer_byte_rate") +
                      struct.pack(">d??", 150_000, False, False))
-        self.assertEqual(self.migrate("--cut-over", "--max-rate=1MB")["verified_records"], 4)
+        self.assertIn("the quota of user ANONYMOUS", self.migrate("--cut-over", code=1))
+        report = self.migrate("--cut-over", "--max-rate=1MB", "--without-users")
+        self.assertEqual(report["verified_records"], 4)
 
 
 class ShareGroups(TwoClusters):
@@ -454,6 +457,69 @@ class ShareGroups(TwoClusters):
         self.assertEqual(self.groups(self.target, "list"), [])
 
 
+class Omissions(TwoClusters):
+    def test_a_backup_without_the_admin_api_needs_flags_and_records_them(self):
+        self.start_source()
+        self.start_target()
+        self.fill(batch(b"record"))
+        directory = f"{self.directory}/backup"
+        for admin in (f"127.0.0.1:{free_port()}", self.target.admin):
+            backup = (os.environ["WALRUS_CLI"], "--kafka", self.source.kafka, "--admin", admin,
+                      "-o", "json", "backup", directory)
+            self.assertIn("--without-users", self.run_command(*backup, code=1))
+            self.assertIn("--without-cursors", self.run_command(*backup, "--without-users", code=1))
+        self.run_command(*backup, "--without-users", "--without-cursors", code=0)
+        verified = subprocess.run([os.environ["WALRUS_CLI"], "backup", "verify", directory],
+                                  capture_output=True, text=True, check=True).stdout
+        for shown in (verified, str(self.restore()["notes"])):
+            self.assertIn("backup 1 is incomplete: users, ACLs and quotas", shown)
+            self.assertIn("backup 1 is incomplete: shared cursors", shown)
+
+    def test_a_migration_fails_without_the_acls_and_users_of_its_source(self):
+        self.start_source("--acl-file=" + self.write("acls", "super ANONYMOUS\n"))
+        self.start_target()
+        self.fill(batch(b"record"))
+
+        def administer(server, *words):
+            subprocess.run([*self.cli(server), *words], input=b"password\n", capture_output=True,
+                           check=True)
+
+        administer(self.source, "acls", "add", "deny", "alice", "read", "topic:t")
+        administer(self.source, "users", "set", "alice")
+        self.assertIn("ACLs cannot be copied", self.migrate("--cut-over", code=1))
+        self.assertIn("SCRAM user alice", self.migrate("--cut-over", "--without-acls", code=1))
+        administer(self.target, "users", "set", "alice")
+        self.migrate("--cut-over", "--without-acls")
+
+    def test_a_replication_factor_is_lowered_only_on_request(self):
+        servers = start_cluster(os.environ["WALRUSD"], 2, TOLERATE_PAUSES)
+        for server in servers:
+            self.addCleanup(server.close)
+        self.source = servers[0]
+        self.old = self.enterContext(Wire(self.source.kafka))
+        self.start_target()
+        until("the topic", lambda: self.old.create_topic("t", 1, {"min.insync.replicas": "2"})[0]
+              == 0)
+        self.backup()
+        for copy, flags in ((self.restore, []), (self.migrate, ["--cut-over"])):
+            self.assertIn("replication factor 2", copy(*flags, code=1))
+            copy(*flags, "--max-replication-factor=1")
+            self.assertEqual(self.config("min.insync.replicas"), "1")
+            delete_topic(self.new, "t")
+
+    def test_restored_records_outlive_a_retention_that_they_have_passed(self):
+        self.start_source()
+        self.start_target(*SMALL, "--retention-check-interval-ms=100")
+        self.fill(batch_at([now_ms() - 8 * DAY_MS]))
+        self.backup()
+        self.restore()
+        # The deletion of this record shows that retention has run since the restore.
+        self.new.create_topic("witness")
+        self.new.produce("witness", batch_at([now_ms() - 8 * DAY_MS]))
+        until("a retention check", lambda: list_offset(self.new, "witness", EARLIEST) == (0, 1))
+        self.assertEqual(list_offset(self.new, "t", EARLIEST), (0, 0))
+
+
 class DifferentBrokers(TwoClusters):
     def test_the_retention_of_the_source_brokers_is_kept(self):
         self.start_source("--topic-defaults=retention.ms=-1", "--offsets-retention-minutes=99999")
@@ -482,7 +548,9 @@ class DifferentBrokers(TwoClusters):
             self.start_target()
             self.assertIn(message, self.migrate(code=1))
             self.assertIn(message, self.backup(code=1))
-        self.assertEqual(self.backup("--allow-incomplete")["topics"], ["t"])
+        report = self.backup("--allow-incomplete")
+        self.assertEqual(report["topics"], ["t"])
+        self.assertIn("the topics pay*", report["omissions"][0])
         self.migrate("--cut-over", "--topics=t")
 
     def test_keys_whose_tombstones_expired_during_a_pause_do_not_come_back(self):

@@ -168,7 +168,7 @@ def main() -> int:
         kafka, secure = start_kafka(work, stack)
         # These are the permissions that the manual names.  They allow no change.
         for grant in ("--operation Read --operation DescribeConfigs --topic *",
-                      "--operation Describe --group * --cluster"):
+                      "--operation Describe --operation DescribeConfigs --group * --cluster"):
             kafka_tool("AclCommand", kafka, f"--add --allow-principal User:reader {grant}")
         (work / "acls").write_text("allow * all everything\n")
         servers = start_cluster(options.walrusd, 3, f"--acl-file={work}/acls")

@@ -5,7 +5,8 @@
 #include <algorithm>
 #include <array>
 
-#include "walrus/protocol/kafka/user_messages.h"
+#include "walrus/client/backup/permissions.h"
+#include "walrus/client/backup/principals.h"
 
 namespace walrus::client::backup {
 
@@ -81,11 +82,13 @@ Result<std::size_t> AclMirror::copy(bool is_after_cut_over) {
     constexpr std::size_t kNone = 0;
     const auto of_source = describe_all_acls(source_);
     if (!of_source) return of_source.error();
+    if (of_source->error == ErrorCode::kSecurityDisabled) return kNone;
     if (of_source->error != ErrorCode::kNone) {
-        if (of_source->error != ErrorCode::kSecurityDisabled)
-            observer_.warn(fmt::format(
-                "no ACLs are copied, because reading them from the source failed with {}",
-                error_name(of_source->error)));
+        WALRUS_RETURN_IF_ERROR(report_omission(
+            fmt::format("the source's ACLs cannot be copied, because reading them failed with {}; "
+                        "grant the Describe permission on the cluster, or pass --without-acls",
+                        error_name(of_source->error)),
+            observer_));
         return kNone;
     }
     Acls wanted = acls_in(*of_source);
@@ -93,10 +96,12 @@ Result<std::size_t> AclMirror::copy(bool is_after_cut_over) {
     if (!of_target) return of_target.error();
     if (of_target->error != ErrorCode::kNone) {
         if (wanted.empty()) return kNone;
-        observer_.warn(
-            fmt::format("the source's {} ACLs are not copied, because Walrus responded with {}; "
-                        "set acl_file on all brokers, and migrate as an administrator",
-                        wanted.size(), error_name(of_target->error)));
+        WALRUS_RETURN_IF_ERROR(report_omission(
+            fmt::format("the source's {} ACLs cannot be copied, because Walrus responded with {}; "
+                        "set acl_file on all brokers and migrate as an administrator, or pass "
+                        "--without-acls",
+                        wanted.size(), error_name(of_target->error)),
+            observer_));
         return kNone;
     }
     const Acls existing = acls_in(*of_target);
@@ -115,22 +120,39 @@ Result<std::size_t> AclMirror::copy(bool is_after_cut_over) {
         return copied;
     }
     // An allow ACL must not take effect before the deny ACLs that restrict it.
-    std::ranges::reverse(request.creations);  // Their descriptions begin with "allow" or "deny".
-    const auto created =
-        change_acls_in_parts<CreateAclsRequest, CreateAclsResponse>(target_, request.creations);
-    if (!created) return created.error();
-    for (std::size_t i = 0; i < std::min(created->results.size(), request.creations.size()); ++i) {
-        const AclCreationResult& result = created->results[i];
-        if (result.error == ErrorCode::kNone)
-            ++copied;
-        else
-            observer_.warn(kafka_error(result.error,
-                                       fmt::format("the ACL \"{}\" is not copied",
-                                                   describe_acl(request.creations[i])),
-                                       result.error_message.value_or(""))
-                               .message);
+    for (const Permission permission : {Permission::kDeny, Permission::kAllow}) {
+        std::vector<AclCreation> acls = request.creations;
+        std::erase_if(acls,
+                      [&](const AclCreation& acl) { return acl.entry.permission != permission; });
+        const auto created = create(acls);
+        if (!created) return created;
+        copied += *created;
     }
     return copied;
+}
+
+Result<std::size_t> AclMirror::create(const std::vector<AclCreation>& acls) {
+    const auto response =
+        change_acls_in_parts<CreateAclsRequest, CreateAclsResponse>(target_, acls);
+    if (!response) return response.error();
+    if (response->results.size() != acls.size())
+        return Error{Errc::kIo,
+                     "cannot copy the ACLs: the broker's response lacks some results; run the "
+                     "command again"};
+    std::size_t created = 0;
+    for (std::size_t i = 0; i < acls.size(); ++i) {
+        const AclCreationResult& result = response->results[i];
+        if (result.error == ErrorCode::kNone) {
+            ++created;
+            continue;
+        }
+        WALRUS_RETURN_IF_ERROR(report_omission(
+            fmt::format("the ACL \"{}\" cannot be copied: {}; replace it in the source",
+                        describe_acl(acls[i]),
+                        result.error_message.value_or(std::string(error_name(result.error)))),
+            observer_));
+    }
+    return created;
 }
 
 Status AclMirror::remove_surplus(const Acls& wanted, const Acls& existing) {
@@ -158,30 +180,25 @@ Status AclMirror::remove_surplus(const Acls& wanted, const Acls& existing) {
     return {};
 }
 
-Status AclMirror::report_users_and_quotas() {
-    const auto lists_users = source_.offers(ApiKey::kDescribeUserScramCredentials);
-    if (!lists_users) return lists_users.error();
-    if (!*lists_users) {
-        observer_.warn(
-            "SCRAM users and quotas are not copied, and the source is too old to list them");
-        return {};
-    }
-    const auto users = source_.ask_controller<DescribeUserScramCredentialsResponse>(
-        DescribeUserScramCredentialsRequest{}, 0);
-    if (!users) return users.error();
-    if (!users->users.empty())
-        observer_.warn(
-            fmt::format("{} SCRAM users are not copied, because Kafka does not reveal credentials; "
-                        "create them with `walrus-cli users set`",
-                        users->users.size()));
-    const auto quotas =
-        source_.ask_controller<DescribeClientQuotasResponse>(DescribeClientQuotasRequest{}, 0);
-    if (!quotas) return quotas.error();
-    if (quotas->entries && !quotas->entries->empty())
-        observer_.warn(
-            fmt::format("{} quotas are not copied; create them with `walrus-cli quotas set`",
-                        quotas->entries->size()));
-    return {};
+Status AclMirror::check_users_and_quotas() {
+    auto missing = list_users_and_quotas(source_);
+    if (!missing) return missing.error();
+    if (missing->is_denied)
+        WALRUS_RETURN_IF_ERROR(report_omission(
+            "the source's SCRAM users and quotas cannot be listed; grant the Describe and "
+            "DescribeConfigs permissions on the cluster, or pass --without-users",
+            observer_));
+    if (missing->names.empty()) return {};
+    const auto present = list_users_and_quotas(target_);
+    if (!present) return present.error();
+    for (const std::string& name : present->names) missing->names.erase(name);
+    if (missing->names.empty()) return {};
+    return report_omission(fmt::format("Walrus lacks {} of the source's SCRAM users and quotas, "
+                                       "such as {}, and a migration does not copy them; "
+                                       "create them with `walrus-cli users set` and `walrus-cli "
+                                       "quotas set`, or pass --without-users",
+                                       missing->names.size(), *missing->names.begin()),
+                           observer_);
 }
 
 }  // namespace walrus::client::backup

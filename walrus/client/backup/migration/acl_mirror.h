@@ -3,6 +3,7 @@
 
 #include <map>
 #include <string>
+#include <vector>
 
 #include "walrus/client/backup/observer.h"
 #include "walrus/client/kafka_nodes.h"
@@ -20,13 +21,15 @@ public:
 
     // Creates the ACLs that the target lacks, and deletes those that have left the source since the
     // previous call.  Returns how many of the source's ACLs the target has.  Whatever a cluster
-    // rejects becomes a warning.  After the cut-over, missing ACLs may have been revoked in the
+    // rejects is an omission.  After the cut-over, missing ACLs may have been revoked in the
     // target, so they are created only if the target has none of the source's ACLs.
     Result<std::size_t> copy(bool is_after_cut_over);
-    // Warns if the source has SCRAM users or quotas.
-    Status report_users_and_quotas();
+    // Reports an omission (permissions.h) if the target lacks SCRAM users or quotas of the source.
+    Status check_users_and_quotas();
 
 private:
+    // Creates ACLs in the target, and returns how many of them it has accepted.
+    Result<std::size_t> create(const std::vector<protocol::kafka::AclCreation>& acls);
     // Deletes the ACLs of `existing` that the source had before, and warns about the others.
     Status remove_surplus(const Acls& wanted, const Acls& existing);
 

@@ -83,8 +83,7 @@ Migration::Migration(KafkaNodes& source, KafkaNodes& target, const MigrationOpti
 
 Result<Survey> Migration::survey_source() {
     WALRUS_RETURN_IF_ERROR(source_.refresh());
-    WALRUS_RETURN_IF_ERROR(check_nothing_is_hidden(source_, options_.topics.empty(),
-                                                   options_.allows_incomplete, observer_));
+    WALRUS_RETURN_IF_ERROR(check_nothing_is_hidden(source_, options_.topics.empty(), observer_));
     for (const auto& topic : source_.metadata().topics)
         if (!topic.is_internal && is_selected_topic(topic.name, options_.topics))
             WALRUS_RETURN_IF_ERROR(
@@ -92,8 +91,7 @@ Result<Survey> Migration::survey_source() {
     Result<Survey> survey = survey_with_offsets(source_, options_.topics);
     if (!survey) return survey;
     if (std::ranges::any_of(survey->topics, is_walrus_topic)) source_.follow_controller();
-    WALRUS_RETURN_IF_ERROR(
-        check_groups_can_be_copied(*survey, options_.allows_incomplete, observer_));
+    WALRUS_RETURN_IF_ERROR(check_groups_can_be_copied(*survey, observer_));
     // A topic that existed earlier in this run may be about to be recreated.
     for (const std::string& name : options_.topics)
         if (find_topic(survey->topics, name) == nullptr)
@@ -101,8 +99,8 @@ Result<Survey> Migration::survey_source() {
                          fmt::format("cannot migrate topic {}: the source does not list it; check "
                                      "--topics and the principal's permissions",
                                      name)};
-    WALRUS_RETURN_IF_ERROR(check_share_groups_are_supported(target_, survey->share_groups,
-                                                            options_.allows_incomplete, observer_));
+    WALRUS_RETURN_IF_ERROR(
+        check_share_groups_are_supported(target_, survey->share_groups, observer_));
     return survey;
 }
 
@@ -142,8 +140,7 @@ Status Migration::check_retention() {
         observer_.warn(
             "cannot read the source's offsets.retention.minutes without DescribeConfigs on the "
             "cluster; check that offsets_retention_minutes in Walrus is at least as long");
-    WALRUS_RETURN_IF_ERROR(
-        check_offsets_retention(target_, *minutes, options_.allows_incomplete, observer_));
+    WALRUS_RETURN_IF_ERROR(check_offsets_retention(target_, *minutes, observer_));
     if (options_.step == MigrationStep::kCutOver) return {};  // finish() reports the rest.
     const auto raised = raised_retention(
         names_where(topics_.topics(), &MirroredTopic::was_never_completed), nullptr);
@@ -217,10 +214,13 @@ Status Migration::copy_acls() {
     }
     // Verifying a completed migration must not bring back an ACL that was revoked in Walrus.
     if (options_.step == MigrationStep::kVerify && !has_new_topics_) return {};
-    const Result<std::size_t> acls = acls_.copy(!has_new_topics_ && !survey_.topics.empty());
-    if (!acls) return acls.error();
-    acl_count_ = *acls;
-    return acls_.report_users_and_quotas();
+    const bool is_after_cut_over = !has_new_topics_ && !survey_.topics.empty();
+    if (!options_.without_acls) {
+        const Result<std::size_t> acls = acls_.copy(is_after_cut_over);
+        if (!acls) return acls.error();
+        acl_count_ = *acls;
+    }
+    return options_.without_users || is_after_cut_over ? Status() : acls_.check_users_and_quotas();
 }
 
 Result<bool> Migration::copy_some() {
@@ -293,7 +293,7 @@ Status Migration::check_nothing_was_removed() const {
         fmt::format("only the source still has the oldest records of the topics {}; save them with "
                     "`walrus-cli backup` before you shut the source down",
                     fmt::join(names, ", ")),
-        options_.allows_incomplete, observer_);
+        observer_);
 }
 
 Result<bool> Migration::finish() {

@@ -17,8 +17,10 @@ struct MigrationOptions {
     std::set<std::string> recopied_topics = {};  // Unfinished copies to start again.
     std::set<std::string> ignored_groups = {};   // Their members do not delay the cut-over.
     RetentionMode retention = RetentionMode::kExtend;
-    std::uint64_t bytes_per_s = 0;   // Limits the reads from the source.  0 means no limit.
-    bool allows_incomplete = false;  // See report_omission().
+    std::uint64_t bytes_per_s = 0;  // Limits the reads from the source.  0 means no limit.
+    std::int32_t max_replication_factor = INT16_MAX;
+    bool without_acls = false;
+    bool without_users = false;  // The target may lack the source's SCRAM users and quotas.
 };
 
 }  // namespace walrus::client::backup

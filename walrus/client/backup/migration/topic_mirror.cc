@@ -179,7 +179,7 @@ TopicMirror::TopicMirror(BatchFetcher& source, KafkaNodes& target, std::uint32_t
       options_(options),
       observer_(observer),
       on_progress_(std::move(on_progress)),
-      creator_(target, owner, observer),
+      creator_(target, owner, options.max_replication_factor, observer),
       to_recopy_(options.recopied_topics) {}
 
 Result<bool> TopicMirror::synchronize(const std::vector<Topic>& source,

@@ -149,8 +149,10 @@ void print_recovery_report(const Context& context, const recovery::Report& repor
                report.kept_bytes);
     print_line("transactions to abort: {}", report.aborted_transactions);
     if (report.lowered_min_in_sync > 0)
-        print_line("min.insync.replicas:   {} for {} partitions, until enough brokers have joined",
-                   report.survivors.size(), report.lowered_min_in_sync);
+        print_line(
+            "min.insync.replicas:   {} for {} partitions until enough brokers have joined; a "
+            "configured value still applies",
+            report.survivors.size(), report.lowered_min_in_sync);
     if (report.cleared_assignments > 0)
         print_line("assignments to clear:  {} (they name a removed broker)",
                    report.cleared_assignments);
