@@ -7,11 +7,11 @@ set(remote_sources
   remote/topic_restorer.cc remote/uploader.cc remote/topics/history_loader.cc
   remote/topics/stored_topic.cc remote/upkeep/bucket_scrubber.cc remote/upkeep/replica_discarder.cc
   remote/upkeep/checkpoint_expiry.cc remote/upkeep/object_rewrite.cc remote/upkeep/recaller.cc
-  remote/upkeep/rewriter.cc)
+  remote/upkeep/rewriter.cc remote/writer_fence.cc)
 set(remote_tests
   remote/bucket_safety_test.cc remote/bucket_test.cc remote/extent_cache_test.cc
   remote/object_format_test.cc remote/restore_test.cc remote/tiering_test.cc
-  remote/topics/topic_restore_test.cc remote/upkeep/upkeep_test.cc)
+  remote/topics/topic_restore_test.cc remote/upkeep/upkeep_test.cc remote/writer_fence_test.cc)
 set_source_files_properties(${remote_sources} ${remote_tests} PROPERTIES WALRUS_BATCH remote)
 
 walrus_room(broker
@@ -43,7 +43,7 @@ walrus_room(broker
           remote/checkpoint_writer.h remote/cleaner.h remote/cluster_cut.h remote/object_filler.h
           remote/tiering_plan.h remote/bucket_owner.h remote/location_check.h remote/offloader.h
           remote/checkpoint_reader.h remote/extent_damage.h remote/topic_restorer.h
-          remote/upkeep/checkpoint_expiry.h remote/upkeep/recaller.h
+          remote/upkeep/checkpoint_expiry.h remote/upkeep/recaller.h remote/writer_fence.h
           share/share_config.h share/share_context.h share/share_coordinator.h share/share_group.h
           share/share_groups.h share/share_options.h share/share_request.h share/share_sessions.h
           share/state_writer.h groups/group_operations.h

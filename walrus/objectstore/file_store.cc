@@ -23,12 +23,21 @@ public:
 
     Status put_if_absent(const std::string& key, std::string_view bytes) override {
         WALRUS_RETURN_IF_ERROR(create_folder(key));
-        const auto file = disk_.open(path_of(key), {.create = true, .exclusive = true});
+        // The temporary file excludes other writers of the key, until it is renamed.
+        const std::string temporary = path_of(key) + ".new";
+        auto file = disk_.open(temporary, {.create = true, .exclusive = true});
+        if (!file && file.error().code == Errc::kAlreadyExists)
+            return Error{Errc::kBusy, fmt::format("cannot write {}/{}: another write of it has "
+                                                  "not finished",
+                                                  url_, key)};
         if (!file) return file.error();
-        Status written = (*file)->write_at(as_bytes(bytes), 0, env::Durability::kNone);
+        Status written = check_absent(key);
+        if (written) written = (*file)->write_at(as_bytes(bytes), 0, env::Durability::kNone);
         if (written) written = (*file)->sync_data();
+        file->reset();
+        if (written) written = disk_.rename(temporary, path_of(key));
         if (written) return disk_.sync_dir(folder_of(key));
-        WALRUS_RETURN_IF_ERROR(disk_.remove(path_of(key)));
+        WALRUS_RETURN_IF_ERROR(disk_.remove(temporary));
         return written;
     }
 
@@ -79,6 +88,11 @@ private:
     std::string path_of(std::string_view key) const { return env::join_path(directory_, key); }
     std::string folder_of(std::string_view key) const {
         return path_of(key.substr(0, key.find('/')));
+    }
+    Status check_absent(const std::string& key) {
+        const auto file = disk_.open(path_of(key), {.read_only = true});
+        if (!file) return file.error().code == Errc::kNotFound ? Status() : file.error();
+        return Error{Errc::kAlreadyExists, fmt::format("{}/{} exists", url_, key)};
     }
     // Callers would take kAlreadyExists to mean that the object exists.
     Status create_folder(const std::string& key) {

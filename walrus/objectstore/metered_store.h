@@ -63,7 +63,10 @@ private:
         Counters& counters = counters_.at(operation);
         ++counters.calls;
         if (result) counters.bytes += bytes;
-        if (!result && result.error().code != Errc::kAlreadyExists) ++counters.errors;
+        // The caller of a conditional write handles these two.
+        if (!result && result.error().code != Errc::kAlreadyExists &&
+            (operation != kPut || result.error().code != Errc::kUnsupported))
+            ++counters.errors;
         return result;
     }
 

@@ -37,6 +37,7 @@ public:
     virtual Status put(const std::string& key, std::string_view bytes) = 0;
     // Like put(), but fails with kAlreadyExists if the key exists.  That can be the result of this
     // call's own earlier attempt.  kUnsupported: the store rejects conditional writes.
+    // kBusy: another write of the key is running, or was interrupted.
     virtual Status put_if_absent(const std::string& key, std::string_view bytes) = 0;
     // kNotFound: there is no such object.
     virtual Result<std::string> get_whole(const std::string& key) = 0;

@@ -64,6 +64,17 @@ TEST_F(FileStoreTest, MissingAndShortObjectsHaveTheirOwnErrors) {
     EXPECT_EQ(store_->put_if_absent("objects/a", "x").error().code, Errc::kAlreadyExists);
 }
 
+TEST_F(FileStoreTest, AConditionalWriteLeavesAWholeObjectOrNone) {
+    for (std::uint64_t operations = 0;; ++operations) {
+        testing::SimEnv disk;
+        disk.cut_after(operations);
+        const Status written = open_on(disk)->put_if_absent("objects/a", "0123456789");
+        const auto survivor = disk.after_crash({.kind = testing::CrashKind::kKill});
+        EXPECT_EQ(open_on(*survivor)->get("objects/a", {}).value_or("0123456789"), "0123456789");
+        if (written) break;
+    }
+}
+
 TEST_F(FileStoreTest, AListingContinuesAfterAName) {
     EXPECT_EQ(list_all(*store_, "objects").value(), Names());
     for (const char* key : {"objects/c", "objects/a", "objects/b", "other/d"})

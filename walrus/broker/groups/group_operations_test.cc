@@ -139,6 +139,37 @@ TEST_F(GroupOperationsTest, AGroupTakesNoMemberOrCommitDuringItsDeletion) {
               ErrorCode::kGroupIdNotFound);
 }
 
+TEST_F(GroupOperationsTest, AnOffsetDeletionThatAJoinHasOvertakenIsRejected) {
+    ASSERT_TRUE(world_.commit(world_.controller(), "g", "a", 7));
+    GroupCoordinator groups(world_.loop(), random_, store(), {});
+    // The deletion waits for this commit, whereas the joined group is persisted immediately.
+    store().commit("other", {{"a", 0, {Offset{1}}}}, [](const Status&) {});
+    std::optional<std::vector<ErrorCode>> errors;
+    groups.forget_offsets("g", {{"a", 0}}, [&](ErrorCode, auto all) { errors = std::move(all); });
+    std::optional<ErrorCode> joined;
+    groups.heartbeat({.who = {"g", 0, "m"}, .rebalance_timeout_ms = 1, .topics = {{"a"}}},
+                     {[](const std::string&) {
+                          return TopicShape{{}, 1};
+                      },
+                      {}},
+                     [&](const ConsumerAnswer& answer) { joined = answer.error; });
+    ASSERT_TRUE(world_.run_until([&] { return errors && joined; }));
+    EXPECT_EQ(joined, ErrorCode::kNone);
+    EXPECT_EQ(errors, std::vector{ErrorCode::kGroupSubscribedToTopic});
+    EXPECT_TRUE(store().committed("g", "a", 0));
+}
+
+TEST_F(GroupOperationsTest, AnOffsetDeletionCoversAnEarlierCommit) {
+    ASSERT_TRUE(world_.commit(world_.controller(), "g", "a", 7));
+    GroupCoordinator groups(world_.loop(), random_, store(), {});
+    store().commit("g", {{"a", 0, {Offset{8}}}}, [](const Status&) {});
+    const auto request = [&](const Done& done) {
+        groups.forget_offsets("g", {{"a", 0}}, [done](ErrorCode error, auto) { done(error); });
+    };
+    EXPECT_EQ(finish(request), ErrorCode::kNone);
+    EXPECT_FALSE(store().committed("g", "a", 0));
+}
+
 TEST_F(GroupOperationsTest, ADeposedCoordinatorDeletesNothing) {
     create_consumer_group();
     const cluster::NodeId old = world_.controller();

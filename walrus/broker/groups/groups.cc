@@ -307,7 +307,8 @@ void GroupCoordinator::remove(std::string_view name, std::function<void(ErrorCod
 }
 
 void GroupCoordinator::forget_offsets(std::string_view name, std::vector<TopicPartition> places,
-                                      std::function<void(ErrorCode, std::vector<ErrorCode>)> done) {
+                                      std::function<void(ErrorCode, std::vector<ErrorCode>)> done,
+                                      int retries) {
     ErrorCode error = refusal(name);
     if (error == ErrorCode::kNone && name.empty()) error = ErrorCode::kInvalidGroupId;
     if (error == ErrorCode::kNone && !describe(name)) error = ErrorCode::kGroupIdNotFound;
@@ -320,16 +321,21 @@ void GroupCoordinator::forget_offsets(std::string_view name, std::vector<TopicPa
     const ConsumerGroup* const consumers = consumer_group(name);
     std::set<std::string> topics;
     if (has_members) group->add_subscribed_topics(topics);
-    for (TopicPartition& place : places) {
+    for (const TopicPartition& place : places) {
         const bool is_read = consumers != nullptr ? consumers->topics().contains(place.topic)
                                                   : topics.contains(place.topic);
         errors.push_back(is_read ? ErrorCode::kGroupSubscribedToTopic : ErrorCode::kNone);
-        if (!is_read) forgotten.push_back(std::move(place));
+        if (!is_read) forgotten.push_back(place);
     }
     if (forgotten.empty()) return done(ErrorCode::kNone, std::move(errors));
-    offsets_.forget_offsets(name, std::move(forgotten),
-                            [done = std::move(done), errors = std::move(errors)](
-                                const Status& status) { done(commit_error(status), errors); });
+    auto on_result = [this, alive = std::weak_ptr(alive_), name = std::string(name),
+                      places = std::move(places), done = std::move(done),
+                      errors = std::move(errors), retries](const Status& status) {
+        if (!status && status.error().code == Errc::kBusy && retries > 0 && !alive.expired())
+            return forget_offsets(name, places, done, retries - 1);
+        done(commit_error(status), errors);
+    };
+    offsets_.forget_offsets(name, std::move(forgotten), std::move(on_result));
 }
 
 std::optional<std::string> GroupCoordinator::group_after(std::string_view after) const {

@@ -88,9 +88,11 @@ public:
     void remove(std::string_view group, std::function<void(ErrorCode)> done);
 
     // Some of what it has committed; the error codes are of the places.  kGroupSubscribedToTopic: a
-    // member reads it; kNonEmptyGroup: nobody knows what its members read.
+    // member reads it; kNonEmptyGroup: nobody knows what its members read.  If the group changes
+    // before the deletion is applied, the request is decided again, up to `retries` times.
     void forget_offsets(std::string_view name, std::vector<TopicPartition> places,
-                        std::function<void(ErrorCode, std::vector<ErrorCode>)> done);
+                        std::function<void(ErrorCode, std::vector<ErrorCode>)> done,
+                        int retries = 5);
 
     // --- for OffsetExpiry ---
 
@@ -134,6 +136,7 @@ private:
 
     OffsetStore& offsets_;
     const std::unique_ptr<GroupWorld> world_;
+    const std::shared_ptr<const void> alive_ = std::make_shared<bool>();
     std::map<std::string, std::unique_ptr<Group>, std::less<>> groups_;
     std::map<std::string, std::shared_ptr<ConsumerGroupHost>, std::less<>> consumer_groups_;
     std::vector<std::unique_ptr<Retired>> retired_;

@@ -306,8 +306,15 @@ void ClusterOffsets::forget_offsets(std::string_view group, std::vector<TopicPar
         if (const cluster::Topic* topic = core_.find(place.topic, place.partition))
             partitions.push_back(topic->id);
     // The group may have members, whose commits need not wait for a single command.
-    if (deletes_atomically(group, partitions.size()))
-        return delete_cursors(name, partitions, std::move(done));
+    if (deletes_atomically(group, partitions.size())) {
+        if (!uses_writer(group)) return delete_cursors(name, partitions, std::move(done));
+        // A member gets its assignment only after the group is persisted, which voids the command.
+        return writer_.submit({.group = name,
+                               .observed_index = core_.state().applied_index(),
+                               .deletions = {partitions.rbegin(), partitions.rend()},
+                               .guard = group_note(group)},
+                              std::move(done));
+    }
     GroupOperation operation{GroupOperation::Kind::kDeleteOffsets};
     for (const cluster::TopicId id : partitions) operation.offsets[id] = GroupOperation::kDeleted;
     operations_.run(name, operation, false, std::move(done));

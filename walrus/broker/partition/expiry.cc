@@ -8,6 +8,7 @@
 
 #include "walrus/base/log.h"
 #include "walrus/broker/topics/topic_config_table.h"
+#include "walrus/cluster/segments/retention.h"
 
 namespace walrus::broker {
 namespace {
@@ -22,6 +23,13 @@ std::int64_t retention_ms(const TopicDescription& topic) {
     if (found != configs.end())
         std::from_chars(found->value.data(), found->value.data() + found->value.size(), value);
     return value;
+}
+
+std::int64_t retention_start_ms(const TopicDescription& topic) {
+    const auto& configs = topic.spec.configs;
+    const auto found =
+        std::ranges::find(configs, cluster::kRetentionStartConfig, &ConfigEntry::name);
+    return found == configs.end() ? 0 : config_number(found->value).value_or(0);
 }
 
 }  // namespace
@@ -61,7 +69,8 @@ void Expiry::look_at_topic() {
     topics_.pop_back();
     const auto topic = broker_.describe(name);
     const std::int64_t keep_ms = topic ? retention_ms(*topic) : -1;
-    if (keep_ms < 0) return later(&Expiry::look_at_topic);
+    if (keep_ms < 0 || times_.now_ms - keep_ms < retention_start_ms(*topic))
+        return later(&Expiry::look_at_topic);
     times_.expired_before_ms = times_.now_ms - keep_ms;
     for (const PartitionInfo& info : topic->partitions) {
         PartitionView* const partition = broker_.find(name, info.index);

@@ -8,6 +8,8 @@
 // A batch dated more than an hour ahead of the broker's clock does not hold back the batches after
 // it.  It is deleted together with the first later batch that has expired.
 //
+// No record counts as older than walrus.retention.start.ms, which a restore sets.
+//
 // The decision uses the time index (expiry_search.h), so neighbouring batches expire together.
 #pragma once
 

@@ -30,6 +30,71 @@ Error wrong_location(const objectstore::ObjectStore& store, std::uint32_t genera
                         store.url(), generation_key(generation))};
 }
 
+// The name alone records an epoch, so this works without conditional writes.  Names sort like the
+// epochs, and after the claim of their generation.
+std::string epoch_name(const BucketClaim& claim) {
+    return fmt::format("{:05}-{:015}-{:016x}", claim.generation, claim.writer.number,
+                       claim.writer.boot);
+}
+
+std::uint32_t last_generation_in(const std::vector<std::string>& names) {
+    std::uint32_t last = 0;
+    for (const std::string& name : names)
+        if (name.size() == kGenerationDigits)
+            last = std::max(last, parse_number<std::uint32_t>(name).value_or(0));
+    return last;
+}
+
+struct ListedEpochs {
+    bool has_own = false;
+    std::vector<std::string> earlier_keys = {};
+};
+
+// Fails with kFenced if a listing of the generations has a later generation, a later epoch, or the
+// same epoch of another cluster.
+Result<ListedEpochs> check_listed_epochs(const objectstore::ObjectStore& store,
+                                         const BucketClaim& claim,
+                                         const std::vector<std::string>& names) {
+    if (const std::uint32_t last = last_generation_in(names); last > claim.generation)
+        return Error{
+            Errc::kFenced,
+            fmt::format("another cluster was restored from {} and has generation {}, so this "
+                        "cluster of generation {} no longer uploads or deletes anything; "
+                        "move its clients to the restored cluster and stop it, or undo the "
+                        "restore with `walrus-cli cluster object-store --take-back`",
+                        store.url(), last, claim.generation)};
+    if (claim.is_clone) return clone_error(store);
+    constexpr std::size_t kEpochBytes = kGenerationDigits + 1 + kIndexDigits;
+    const std::string own = epoch_name(claim);
+    ListedEpochs listed;
+    for (const std::string& name : names) {
+        if (name.size() < own.size() || !parse_remote_name(name.substr(0, kEpochBytes))) continue;
+        if (name.starts_with(own))
+            listed.has_own = true;
+        else if (name.compare(0, kEpochBytes, own, 0, kEpochBytes) < 0)
+            listed.earlier_keys.push_back(fmt::format("{}/{}", kGenerationsFolder, name));
+        else
+            return clone_error(store);
+    }
+    return listed;
+}
+
+// Of two clusters that record the same epoch, at least one finds the other in this listing.
+Status record_epoch(objectstore::ObjectStore& store, const BucketClaim& claim) {
+    // The write can fail because another broker of this cluster makes it too.
+    Status written =
+        store.put(fmt::format("{}/{}", kGenerationsFolder, epoch_name(claim)), claim_object(claim));
+    const auto names = objectstore::list_all(store, kGenerationsFolder);
+    if (!names) return names.error();
+    const Result<ListedEpochs> listed = check_listed_epochs(store, claim, *names);
+    if (!listed) return listed.error();
+    if (listed->has_own) return objectstore::remove_all(store, listed->earlier_keys);
+    if (!written) return written;
+    return Error{Errc::kIo, fmt::format("cannot record a writer epoch in {}: the listing lacks a "
+                                        "new object; use a strongly consistent store",
+                                        store.url())};
+}
+
 bool remove_suffix(std::string_view& text, std::string_view suffix) {
     if (!text.ends_with(suffix)) return false;
     text.remove_suffix(suffix.size());
@@ -77,22 +142,53 @@ std::optional<RemoteName> parse_remote_name(std::string_view name) {
 std::optional<BucketClaim> bucket_claim(const cluster::ClusterState& state) {
     const std::vector<std::string> words = split_words(state.note(kBucketClaimNote).text);
     if (words.size() < 2) return std::nullopt;
+    const auto number = [&](std::size_t at) {
+        return at < words.size() ? parse_number<std::uint64_t>(words[at]).value_or(0) : 0;
+    };
     return BucketClaim{parse_number<std::uint32_t>(words[0]).value_or(0),
-                       parse_number<std::uint64_t>(words[1]).value_or(0)};
+                       number(1),
+                       {number(2), number(3), number(4)},
+                       number(5) != 0};
 }
 
 std::string encode(const BucketClaim& claim) {
-    return fmt::format("{} {}", claim.generation, claim.owner);
+    if (claim.writer.number == 0) return fmt::format("{} {}", claim.generation, claim.owner);
+    return fmt::format("{} {} {} {} {} {:d}", claim.generation, claim.owner, claim.writer.number,
+                       claim.writer.boot, claim.writer.term, claim.is_clone);
+}
+
+Error clone_error(const objectstore::ObjectStore& store) {
+    return {Errc::kFenced,
+            fmt::format("cannot write to {}: the data directories were copied, and the cluster on "
+                        "the other copy owns the object store, so this cluster uploads and deletes "
+                        "nothing; start a clone with object_store_read_only, or, if this is the "
+                        "cluster to keep, stop the other one and run `walrus-cli cluster "
+                        "object-store --take-back`",
+                        store.url())};
+}
+
+Status write_once(objectstore::ObjectStore& store, const std::string& key, std::string_view bytes) {
+    Status written = store.put_if_absent(key, bytes);
+    if (!written && written.error().code == Errc::kUnsupported) return store.put(key, bytes);
+    if (written || written.error().code != Errc::kAlreadyExists) return written;
+    // An earlier attempt of the same request may have succeeded.
+    const Result<std::string> stored = store.get(key, {});
+    if (!stored) return stored.error();
+    return *stored == bytes ? Status() : clone_error(store);
+}
+
+Result<bool> has_writer_epoch(objectstore::ObjectStore& store, std::uint32_t generation) {
+    const auto names = objectstore::list_all(store, kGenerationsFolder);
+    if (!names) return names.error();
+    const std::string prefix = fmt::format("{:05}-", generation);
+    return std::ranges::any_of(*names,
+                               [&](const std::string& name) { return name.starts_with(prefix); });
 }
 
 Result<std::uint32_t> last_generation(objectstore::ObjectStore& store) {
     const auto names = objectstore::list_all(store, kGenerationsFolder);
     if (!names) return names.error();
-    std::uint32_t last = 0;
-    for (const std::string& name : *names)
-        if (name.size() == kGenerationDigits)
-            last = std::max(last, parse_number<std::uint32_t>(name).value_or(0));
-    return last;
+    return last_generation_in(*names);
 }
 
 Status check_claim(objectstore::ObjectStore& store, const BucketClaim& claim) {
@@ -119,16 +215,12 @@ Status read_object(objectstore::ObjectStore& store, cluster::ObjectId id, std::u
 }
 
 Status check_ownership(objectstore::ObjectStore& store, const BucketClaim& claim) {
-    const Result<std::uint32_t> last = last_generation(store);
-    if (!last) return last.error();
+    const auto names = objectstore::list_all(store, kGenerationsFolder);
+    if (!names) return names.error();
     WALRUS_RETURN_IF_ERROR(check_claim(store, claim));
-    if (*last <= claim.generation) return {};
-    return Error{Errc::kFenced,
-                 fmt::format("another cluster was restored from {} and has generation {}, so this "
-                             "cluster of generation {} no longer uploads or deletes anything; "
-                             "move its clients to the restored cluster and stop it, or undo the "
-                             "restore with `walrus-cli cluster object-store --take-back`",
-                             store.url(), *last, claim.generation)};
+    const Result<ListedEpochs> listed = check_listed_epochs(store, claim, *names);
+    if (!listed) return listed.error();
+    return listed->has_own || claim.writer.number == 0 ? Status() : record_epoch(store, claim);
 }
 
 // The first read protects the claim in a store that ignores or rejects conditional writes.
@@ -142,7 +234,9 @@ Status claim_generation(objectstore::ObjectStore& store, const BucketClaim& clai
     if (!found && found.error().code != Errc::kNotFound) return found.error();
     if (!found) {
         Status written = store.put_if_absent(key, claim_object(claim));
-        if (!written && written.error().code == Errc::kUnsupported)
+        // With kBusy, a crash during an earlier claim has left a temporary file.
+        if (!written &&
+            (written.error().code == Errc::kUnsupported || written.error().code == Errc::kBusy))
             written = store.put(key, claim_object(claim));
         if (!written && written.error().code != Errc::kAlreadyExists) return written;
     } else if (found->empty()) {

@@ -69,7 +69,7 @@ std::string encode(const Manifest& manifest) {
 }
 
 Result<Manifest> decode_manifest(std::string_view bytes) {
-    Result<Manifest> manifest = unseal_bytes<Manifest>(bytes, "the manifest", kCheckpointFormat2);
+    Result<Manifest> manifest = unseal_bytes<Manifest>(bytes, "the manifest", kCheckpointFormat3);
     if (manifest) manifest->version = static_cast<std::uint8_t>(bytes.front());
     return manifest;
 }

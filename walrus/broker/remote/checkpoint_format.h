@@ -13,8 +13,9 @@
 
 namespace walrus::broker {
 
-// Checkpoints have this format from cluster version 8 on, and format 1 before.
+// Checkpoints have format 1 up to cluster version 7, format 2 at version 8, and format 3 after it.
 inline constexpr std::uint8_t kCheckpointFormat2 = 2;
+inline constexpr std::uint8_t kCheckpointFormat3 = 3;
 
 struct CheckpointExtent {
     cluster::Extent extent = {};

@@ -138,7 +138,9 @@ void CheckpointWriter::start() {
             std::vector<cluster::Note> notes{
                 {kCheckpointProgressNote, "collecting the end offsets"}};
             if (core_.state().cluster_version() >= cluster::kClusterVersion8) {
-                manifest_.version = kCheckpointFormat2;
+                manifest_.version = core_.state().cluster_version() >= cluster::kClusterVersion9
+                                        ? kCheckpointFormat3
+                                        : kCheckpointFormat2;
                 // A delayed command of a former controller must not replace a later pin.
                 cluster::Note pin = cluster::pin_note(core_.member->self());
                 pin.expect_version = core_.state().note(pin.name).version;
@@ -385,7 +387,8 @@ void CheckpointWriter::flush(std::function<void()> then) {
     const auto bytes = std::make_shared<const std::string>(std::exchange(manifest_.entries, {}));
     const std::string key = part_key(manifest_.id, manifest_.parts.size());
     manifest_.parts.push_back({bytes->size(), crc32c(as_bytes(*bytes))});
-    run([&store = remote_.store(), key, bytes] { return store.put(key, *bytes); }, std::move(then));
+    run([&store = remote_.store(), key, bytes] { return write_once(store, key, *bytes); },
+        std::move(then));
 }
 
 void CheckpointWriter::write_manifest() {
@@ -403,7 +406,7 @@ void CheckpointWriter::write_manifest() {
     auto write = [&store = remote_.store(), claim = parts_.claim,
                   manifest = std::make_shared<const Manifest>(std::move(manifest_))]() -> Status {
         WALRUS_RETURN_IF_ERROR(check_ownership(store, claim));
-        return store.put(manifest_key(manifest->id), encode(*manifest));
+        return write_once(store, manifest_key(manifest->id), encode(*manifest));
     };
     run(std::move(write), [this, notes] { set_notes(notes, [this](cluster::Index) { end({}); }); });
 }

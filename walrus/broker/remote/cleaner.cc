@@ -228,11 +228,14 @@ void Cleaner::sweep_probes() {
 
 void Cleaner::remove(std::vector<std::string> keys, std::function<void()> then) {
     if (keys.empty()) return core_.later(scope_.guard(std::move(then)));
-    jobs_.run([&store = remote_.store(),
-               keys = std::move(keys)] { return objectstore::remove_all(store, keys); },
-              scope_.guard([this, then = std::move(then)](const Status& status) {
-                  status ? then() : end_pass(status);
-              }));
+    // An object that looks like an orphan may belong to a clone that has fenced this cluster.
+    auto work = [&store = remote_.store(), claim = claim_, keys = std::move(keys)]() -> Status {
+        WALRUS_RETURN_IF_ERROR(check_ownership(store, claim));
+        return objectstore::remove_all(store, keys);
+    };
+    jobs_.run(std::move(work), scope_.guard([this, then = std::move(then)](const Status& status) {
+        status ? then() : end_pass(status);
+    }));
 }
 
 void Cleaner::end_pass(const Status& status) {

@@ -40,11 +40,12 @@ private:
         command_.size_bytes = static_cast<std::uint32_t>(bytes_->size());
         for (cluster::RemoteAppend& append : command_.appends)
             for (cluster::Extent& extent : append.extents) extent.object = command_.object;
+        if (core_.state().cluster_version() < cluster::kClusterVersion9) remove_checksums();
         // The claim proves that the object has not landed beside an unmounted directory.
         auto put = [&store = core_.options.remote->store(), key = object_key(command_.object),
                     bytes = std::move(bytes_), claim = claim_,
                     is_rewrite = !command_.moves.empty()]() -> Status {
-            WALRUS_RETURN_IF_ERROR(store.put(key, *bytes));
+            WALRUS_RETURN_IF_ERROR(write_once(store, key, *bytes));
             // A rewritten object can become the only copy of its records.
             if (is_rewrite) {
                 const Result<std::string> stored = store.get(key, {});
@@ -61,6 +62,13 @@ private:
             self->uploaded_ = std::move(uploaded);
             self->commit();
         });
+    }
+
+    void remove_checksums() {
+        for (cluster::RemoteAppend& append : command_.appends)
+            for (cluster::Extent& extent : append.extents) extent.checksum = 0;
+        for (cluster::ExtentMove& move : command_.moves)
+            if (move.trimmed) move.trimmed->checksum = 0;
     }
 
     // A repetition of a command that was applied finds the reservation gone, and changes nothing.

@@ -32,6 +32,11 @@ std::uint64_t later_timestamp(std::uint64_t a, std::uint64_t b) {
     return static_cast<std::int64_t>(a) > static_cast<std::int64_t>(b) ? a : b;
 }
 
+// Returns the CRC-32C with which a sealed index ends.
+std::uint32_t checksum_of_index(std::string_view sealed) {
+    return load_le<std::uint32_t>(as_bytes(sealed).last(sizeof(std::uint32_t)).data());
+}
+
 }  // namespace
 
 std::size_t ExtentIndex::block_of(Offset offset) const {
@@ -43,6 +48,9 @@ Result<ExtentIndex> decode_extent_index(std::string_view bytes, cluster::TopicId
                                         const cluster::Extent& extent) {
     Result<ExtentIndex> index = unseal_bytes<ExtentIndex>(bytes, "the index");
     if (!index) return index;
+    if (extent.checksum != 0 && extent.checksum != checksum_of_index(bytes))
+        return Error{Errc::kCorruption,
+                     "the object has other records than this cluster uploaded under its key"};
     bool is_sound =
         index->topic == (extent.origin != 0 ? extent.origin : topic) && index->base == extent.base;
     std::uint64_t position = 0;
@@ -167,7 +175,8 @@ cluster::Extent ObjectBuilder::end_extent(std::string name, bool is_stable, std:
         .leader_epoch = static_cast<std::uint32_t>(leader_epoch_),
         .latest_ms = index_.blocks.front().latest_ms,
         .uploaded_ms = wall_ms,
-        .is_stable = is_stable};
+        .is_stable = is_stable,
+        .checksum = checksum_of_index(index)};
     for (const RemoteBlock& block : index_.blocks)
         extent.latest_ms = later_timestamp(extent.latest_ms, block.latest_ms);
     bytes_ += index;

@@ -47,7 +47,8 @@ Status verify_extent(std::string_view bytes, cluster::TopicId topic, const clust
 // Sorts ranges by their markers, and merges those that describe the same transaction.
 void normalize_aborted(std::vector<records::AbortedRange>& ranges);
 
-// The footer makes an object readable without the metadata.  Its extents have no object id.
+// The footer makes an object readable without the metadata.  Its extents have no object id
+// and no checksum.
 struct FooterEntry {
     cluster::TopicId topic = 0;
     std::string name = {};

@@ -63,7 +63,19 @@ TEST(ObjectFormat, AnExtentStartsWithItsFirstBatch) {
     const BuiltObject object = build_small_object();
     EXPECT_EQ(object.extent.base, Offset{5});
     EXPECT_EQ(object.extent.end, Offset{7});
-    EXPECT_EQ(decode_footer(object.bytes)->at(0).extent, object.extent);
+    EXPECT_EQ(object.extent.checksum, 0xc32fdca5);
+    cluster::Extent in_footer = object.extent;
+    in_footer.checksum = 0;
+    EXPECT_EQ(decode_footer(object.bytes)->at(0).extent, in_footer);
+}
+
+TEST(ObjectFormat, AnExtentOfFormat3EndsWithItsChecksum) {
+    const CheckpointPartition partition{.extents = {{{.origin = 1, .checksum = 2}, 3}}};
+    std::string bytes;
+    append_entry(bytes, partition, kCheckpointFormat3);
+    EXPECT_NE(to_hex(bytes).find("01000000000000000200000003000000"), std::string::npos);
+    const auto entries = decode_entries(bytes, kCheckpointFormat3);
+    EXPECT_EQ(std::get<CheckpointPartition>(entries->at(0)).extents.at(0).extent.checksum, 2U);
 }
 
 TEST(ObjectFormat, EveryFlippedBitAndEveryCutIsDetected) {

@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 
@@ -39,6 +40,8 @@ struct RemoteOptions {
     std::uint64_t scrub_bytes_per_second = 0;  // 0 turns the scans off.
     std::uint64_t scrub_interval_ms = 0;
     std::uint64_t return_bytes_per_second = 0;  // For copies to the disks.  0 means no limit.
+    // Returns when the data directory was created, or 0 if that is unknown.  It blocks.
+    std::function<std::uint64_t()> directory_birth_ns = [] { return std::uint64_t{0}; };
 };
 
 // Thread-safe.

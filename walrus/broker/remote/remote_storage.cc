@@ -43,12 +43,14 @@ RemoteStorage::RemoteStorage(MainCore& core, TransactionCoordinator& transaction
       uploader_(core, std::move(find)),
       location_(core),
       jobs_(core.loop, remote_.options().run_upload),
-      checks_(core.loop, remote_.options().run_download) {}
+      checks_(core.loop, remote_.options().run_download),
+      fence_(core, checks_) {}
 
 void RemoteStorage::close() {
     controller_changed();
     uploader_.close();
     location_.close();
+    fence_.close();
     jobs_.stop();
     checks_.stop();
 }
@@ -89,12 +91,13 @@ void RemoteStorage::tick() {
         return;
     const std::optional<BucketClaim> claim = own_claim();
     if (claim) {
-        poll_challenge(*claim);
+        if (!claim->is_clone) poll_challenge(*claim);
         location_.tick(*claim);
     }
     const Status agreed = claim ? location_.may_write() : Status();
     remote_.report("check of the location", agreed, core_.loop.now_ms());
-    if (const auto usable = agreed ? claim : std::nullopt;
+    const bool is_writer = claim && agreed && fence_.tick(*claim);
+    if (const auto usable = is_writer ? claim : std::nullopt;
         std::exchange(writing_claim_, usable) != usable)
         controller_changed();
     uploader_.tick(writing_claim_);
@@ -103,7 +106,8 @@ void RemoteStorage::tick() {
     const bool may_retry = core_.loop.now_ms() >= retry_at_ms_;
     if (!claim) return may_retry ? claim_bucket() : void();
     if (!agreed) return publish_failure(agreed.error());
-    tick_controller(*claim);
+    if (is_writer) return tick_controller(*claim);
+    if (!fence_.status()) publish_failure(fence_.status().error());
 }
 
 void RemoteStorage::tick_controller(const BucketClaim& claim) {
@@ -158,12 +162,14 @@ void RemoteStorage::claim_bucket() {
         if (former) WALRUS_RETURN_IF_ERROR(check_claim(store, *former));
         return claim_generation(store, claim);
     };
-    jobs_.run(std::move(work), [this, claim](const Status& status) {
+    // A delayed command must not take a writer epoch back.
+    const cluster::Index version = core_.state().note(kBucketClaimNote).version;
+    jobs_.run(std::move(work), [this, claim, version](const Status& status) {
         is_claiming_ = false;
         remote_.report("claim of the bucket", status, core_.loop.now_ms());
         back_off(status);
         const cluster::Note note =
-            status ? cluster::Note{kBucketClaimNote, encode(claim)}
+            status ? cluster::Note{kBucketClaimNote, encode(claim), version}
                    : cluster::Note{kCheckpointProgressNote, "failed: " + status.error().message};
         if (core_.state().note(note.name).text != note.text)
             core_.member->propose(cluster::SetNotes{{note}}, [](const auto&) {});
@@ -175,8 +181,10 @@ void RemoteStorage::poll_challenge(const BucketClaim& claim) {
     if (core_.loop.now_ms() < next_challenge_poll_ms_) return;
     next_challenge_poll_ms_ = UINT64_MAX;
     checks_.run([&store = remote_.store(), claim] { return respond_to_challenge(store, claim); },
-                [this](const Status&) {
+                [this, claim](const Result<bool>& is_clone_starting) {
                     next_challenge_poll_ms_ = core_.loop.now_ms() + kChallengePollMs;
+                    if (is_clone_starting.value_or(false) && writing_claim_ == claim)
+                        fence_.renew(claim);
                 });
 }
 
@@ -351,6 +359,7 @@ void RemoteStorage::reinitialize(const StatusCallback& done) {
         for (const auto& [id, log] : core_.state().data().remote_logs)
             lost.push_back({id, log.extents.rbegin()->second});
         list_damage(core_, lost);
+        fence_.start_over(claim);
         commit_note(location_.only_location(), [this, &store, claim, done](const Status& status) {
             if (!status) return done(status);
             checks_.run([&store, claim] { return claim_generation(store, claim); }, done);

@@ -13,6 +13,7 @@
 #include "walrus/broker/remote/remote_status.h"
 #include "walrus/broker/remote/topic_restorer.h"
 #include "walrus/broker/remote/uploader.h"
+#include "walrus/broker/remote/writer_fence.h"
 
 namespace walrus::broker {
 
@@ -62,7 +63,7 @@ private:
     std::optional<BucketClaim> own_claim() const;
     // Claims the first generation, or the next one after a recovery from a lost majority.
     void claim_bucket();
-    // Lets a restore see that this cluster is running.
+    // Lets a restore or a clone see that this cluster is running.
     void poll_challenge(const BucketClaim& claim);
     // Shows a failure as the progress of the next checkpoint.
     void publish_failure(const Error& error);
@@ -88,6 +89,7 @@ private:
     std::uint64_t next_challenge_poll_ms_ = 0;
     member::Jobs jobs_;
     member::Jobs checks_;
+    WriterFence fence_;
     bool is_claiming_ = false;
     std::shared_ptr<CheckpointWriter> checkpoint_;
     std::shared_ptr<Cleaner> cleaner_;

@@ -5,8 +5,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "walrus/broker/remote/sealed_bytes.h"
 #include "walrus/cluster/member/min_in_sync_restorer.h"
 #include "walrus/cluster/metadata/reassignment.h"
+#include "walrus/cluster/segments/retention.h"
 
 namespace walrus::broker {
 namespace {
@@ -37,6 +39,7 @@ public:
         if (member::lower_min_in_sync(topic.config, 1) ||
             topic.config.settings.contains(member::kOriginalMinInSyncSetting))
             add(CheckpointNote{member::kLoweredMinInSyncNote, "lowered"});
+        if (topic.config.retention.max_age_ms != 0) restart_retention(topic.config);
         // The controller opens the first real segment after this empty one.
         topic.segments.emplace(
             1, cluster::Segment{.number = 1,
@@ -62,6 +65,17 @@ public:
     }
 
 private:
+    void restart_retention(cluster::TopicConfig& config) const {
+        config.settings[cluster::kRetentionStartConfig] = std::to_string(wall_ms_);
+        if (cluster::fault_of(config) == nullptr) return;
+        // Only these lists can fill the settings, and the restore has ended their reassignments.
+        std::erase_if(config.settings, [](const auto& setting) {
+            return setting.first.ends_with(".throttled.replicas");
+        });
+        if (cluster::fault_of(config) != nullptr)
+            config.settings.erase(cluster::kRetentionStartConfig);
+    }
+
     void add_remote_log(CheckpointPartition& partition) {
         cluster::RemoteLog& log = data_.remote_logs[partition.id];
         log.compacted_end = partition.compacted_end;
@@ -96,9 +110,8 @@ Result<RestoredCluster> load_checkpoint(objectstore::ObjectStore& store, Checkpo
     WALRUS_RETURN_IF_ERROR(for_each_entry(store, *manifest, [&](CheckpointEntry entry) {
         std::visit([&](auto& each) { builder.add(std::move(each)); }, entry);
     }));
-    const cluster::ClusterVersion lowest = manifest->version >= kCheckpointFormat2
-                                               ? cluster::kClusterVersion8
-                                               : cluster::kClusterVersion6;
+    // Each format needs the cluster version whose encoding it embeds.
+    const cluster::ClusterVersion lowest = embedded_version(manifest->version);
     const cluster::SetNotes version =
         cluster::set_version_state({.current = lowest, .target = lowest});
     builder.add(CheckpointNote{version.notes.front().name, version.notes.front().text});

@@ -13,7 +13,8 @@ inline constexpr std::uint8_t kRemoteFormatVersion = 1;
 
 // Returns the version of the metadata's encoding that a format version embeds.
 constexpr std::uint8_t embedded_version(std::uint8_t format) {
-    return format == kRemoteFormatVersion ? 6 : 8;
+    if (format == kRemoteFormatVersion) return 6;
+    return format == 2 ? 8 : 9;
 }
 
 template <class... T>

@@ -15,6 +15,7 @@
 #include "walrus/cluster/metadata/leader_rotation.h"
 #include "walrus/cluster/metadata/share_state.h"
 #include "walrus/cluster/metadata/topics/partition_config.h"
+#include "walrus/cluster/segments/retention.h"
 
 namespace walrus::broker {
 namespace {
@@ -43,7 +44,9 @@ Result<TopicSpec> restored_spec(const Core& core, const TopicAdmin& admin,
                                  fresh.error().message, kReplicationConfig)};
     if (!fresh) return fresh.error();
     for (const ConfigEntry& entry : core.configs.describe(config)) {
-        if (is_replaced(entry.name) || entry.name.ends_with(".throttled.replicas")) continue;
+        if (is_replaced(entry.name) || entry.name == cluster::kRetentionStartConfig ||
+            entry.name.ends_with(".throttled.replicas"))
+            continue;
         const auto now = std::ranges::find(fresh->configs, entry.name, &ConfigEntry::name);
         // A quorum that nothing has set is derived again, because a recovery may have lowered it.
         const bool is_derived =
@@ -54,6 +57,13 @@ Result<TopicSpec> restored_spec(const Core& core, const TopicAdmin& admin,
             (!is_derived && now != fresh->configs.end() && now->value != entry.value))
             spec.configs.push_back({entry.name, entry.value});
     }
+    const auto retention = std::ranges::find(request.configs, "retention.ms", &ConfigEntry::name);
+    const bool expires = retention == request.configs.end()
+                             ? config.retention.max_age_ms != 0 || is_replaced(kCleanupConfig)
+                             : retention->value != "-1";
+    if (expires && !is_replaced(cluster::kRetentionStartConfig))
+        spec.configs.push_back(
+            {cluster::kRetentionStartConfig, std::to_string(core.loop.wall_ms())});
     std::string ends;
     for (const CheckpointPartition& each : stored.partitions)
         ends += fmt::format("{}{}", ends.empty() ? "" : ",", each.end.value);
@@ -64,7 +74,6 @@ Result<TopicSpec> restored_spec(const Core& core, const TopicAdmin& admin,
 struct FoundTopic {
     StoredTopic stored;  // Its partitions have no extents and no offsets of groups.
     RestoredTopic summary;
-    std::int64_t oldest_ms = INT64_MAX;  // Some extent has no later timestamp.
     std::uint32_t leader_epoch = 0;
 };
 
@@ -78,11 +87,8 @@ FoundTopic summarize_topic(StoredTopic stored, const TopicRestoreRequest& reques
     for (CheckpointPartition& each : stored.partitions) {
         summary.offsets += each.end - each.start;
         found.leader_epoch = std::max(found.leader_epoch, each.leader_epoch);
-        for (const auto& [extent, object_bytes] : std::exchange(each.extents, {})) {
+        for (const auto& [extent, object_bytes] : std::exchange(each.extents, {}))
             summary.size_bytes += extent.batch_bytes;
-            if (const auto latest_ms = static_cast<std::int64_t>(extent.latest_ms); latest_ms >= 0)
-                found.oldest_ms = std::min(found.oldest_ms, latest_ms);
-        }
         for (const auto& [group, cursor] : std::exchange(each.cursors, {})) groups.insert(group);
         if (!each.incomplete_reason.empty())
             incomplete.push_back({each.name, each.incomplete_reason});
@@ -163,21 +169,10 @@ void create_restored(Core& core, TopicAdmin& admin, const TopicRestoreRequest& r
     if (!spec) return done(spec.error());
     const cluster::TopicRestore restore{found.stored.checkpoint, request.topic, request.with_groups,
                                         found.leader_epoch + kRestoreSkipsEpochs};
-    admin.restore(
-        *std::move(spec), restore,
-        [&core, summary = found.summary, oldest_ms = found.oldest_ms,
-         done](const Result<cluster::TopicId>& id) mutable {
-            if (!id) return done(id.error());
-            const cluster::Topic* const first = core.topic(*id);
-            const std::uint64_t keep_ms = first == nullptr ? 0 : first->config.retention.max_age_ms;
-            if (keep_ms != 0 &&
-                static_cast<std::uint64_t>(oldest_ms) + keep_ms < core.loop.wall_ms())
-                summary.warnings.push_back(fmt::format(
-                    "some records are older than retention.ms, and will be deleted again; to keep "
-                    "them, restore the topic with --checkpoint {} --config retention.ms=-1",
-                    remote_name(summary.checkpoint)));
-            await_visible(core, *id, summary, done);
-        });
+    admin.restore(*std::move(spec), restore,
+                  [&core, summary = found.summary, done](const Result<cluster::TopicId>& id) {
+                      id ? await_visible(core, *id, summary, done) : done(id.error());
+                  });
 }
 
 }  // namespace

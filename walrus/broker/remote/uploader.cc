@@ -240,8 +240,9 @@ bool Uploader::is_owner() {
     const bool is_recent = core_.loop.now_ms() < owner_until_ms_;
     if (is_recent || std::exchange(is_checking_owner_, true)) return is_recent;
     jobs_.run([&store = remote_.store(), claim = *claim_] { return check_ownership(store, claim); },
-              [this](const Status& status) {
+              [this, claim = claim_](const Status& status) {
                   is_checking_owner_ = false;
+                  if (claim != claim_) return resume();
                   if (!status) return note_result(status);
                   owner_until_ms_ = core_.loop.now_ms() + kOwnershipCacheMs;
                   resume();

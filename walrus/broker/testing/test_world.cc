@@ -102,6 +102,15 @@ void World::start(cluster::NodeId id) {
     node.broker->start(*node.member);
 }
 
+void World::copy_disks_from(const World& original) {
+    for (const cluster::NodeId id : running()) kill(id);
+    for (auto& [id, node] : nodes_) {
+        node.copied_disk =
+            original.nodes_.at(id).disk.after_crash({.kind = testing::CrashKind::kPower});
+        node.options.env = node.copied_disk.get();
+    }
+}
+
 void World::kill(cluster::NodeId id) {
     Node& node = nodes_.at(id);
     node.broker->close();

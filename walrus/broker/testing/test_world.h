@@ -46,6 +46,8 @@ public:
     void start(cluster::NodeId id);
     // The process dies; callbacks that wait are told kClosed.
     void kill(cluster::NodeId id);
+    // Kills all brokers.  Each starts next on a snapshot of its disk in `original`.
+    void copy_disks_from(const World& original);
 
     ClusterBroker& operator[](cluster::NodeId id) { return *nodes_.at(id).broker; }
     member::ClusterMember& member(cluster::NodeId id) { return *nodes_.at(id).member; }
@@ -105,6 +107,7 @@ private:
     struct Node {
         member::MemberOptions options;
         testing::SimEnv disk;
+        std::unique_ptr<testing::SimEnv> copied_disk;  // If it is set, `disk` is unused.
         std::unique_ptr<Random> random;
         std::unique_ptr<net::Transport> transport;
         std::unique_ptr<ClusterBroker> broker;

@@ -86,6 +86,7 @@ std::vector<ConfigRule> make_rules() {
         {"walrus.reclaim.read", kBoolean, "false"},
         {kReplicationConfig, kInt, "1", kEverywhere, {}, {}, 1, kMostReplicas},
         {"walrus.retention.records", kLong, "-1", kEverywhere, {}, {}, -1},
+        {"walrus.retention.start.ms", kLong, "0"},
         {"walrus.segment.records", kLong, "1000000", kEverywhere, {}, {}, 1, std::int64_t{1} << 40},
     };
     std::ranges::sort(rules, {}, &ConfigRule::name);

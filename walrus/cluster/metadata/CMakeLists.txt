@@ -15,7 +15,7 @@ walrus_room(cluster_metadata
           segment_cursor.h racks.h start_offset.h partial_state.h remote_log.h share_state.h
           output_status.h entry_classes.h removed_brokers.h topics/damage_list.h
           topics/partition_config.h topics/partition_names.h topics/topic_lookup.h
-          topics/topic_record.h topics/pin.h topics/replacement_log.h
+          topics/topic_record.h topics/pin.h topics/replacement_log.h slowest_cursor.h
   SOURCES ${cluster_metadata_sources}
   DEPS    walrus::base walrus::records
   TESTS   cluster_state_random_test.cc cluster_state_test.cc command_codec_test.cc placement_test.cc

@@ -162,6 +162,8 @@ struct DropSegments {
     TopicId topic = 0;
     SegmentNumber first_kept = 0;
     Index config_version = 0;  // See cleanup_condition() in topics/topic_lookup.h.
+    // Unless it is 0, every group must still have read up to here.  It needs cluster version 9.
+    Offset read_end = {};
 
     bool operator==(const DropSegments&) const = default;
 };

@@ -28,9 +28,34 @@ bool needs_backup_version(const CommandBody& body) {
     return std::holds_alternative<RestoreHistory>(body);
 }
 
+bool has_checksum(const Extent& extent) {
+    return extent.checksum != 0;
+}
+
+bool has_extent_checksums(const CommandBody& body) {
+    const auto in_extents = [](const auto& item) {
+        return std::ranges::any_of(item.extents, has_checksum);
+    };
+    const auto in_move = [](const ExtentMove& move) {
+        return has_checksum(move.extent) || (move.trimmed && has_checksum(*move.trimmed));
+    };
+    if (const auto* commit = std::get_if<CommitObject>(&body))
+        return std::ranges::any_of(commit->appends, in_extents) ||
+               std::ranges::any_of(commit->moves, in_move);
+    const auto* const restore = std::get_if<RestoreHistory>(&body);
+    return restore != nullptr && std::ranges::any_of(restore->slices, in_extents);
+}
+
+bool has_read_condition(const CommandBody& body) {
+    const auto* const drop = std::get_if<DropSegments>(&body);
+    return drop != nullptr && drop->read_end != Offset();
+}
+
 }  // namespace
 
 std::string encode(const Command& command) {
+    if (has_extent_checksums(command.body) || has_read_condition(command.body))
+        return wire::encode(kCommandVersion9, command);
     if (needs_backup_version(command.body)) return wire::encode(kBackupCommandVersion, command);
     return wire::encode(
         has_config_version(command.body) ? kConditionalCommandVersion : kCommandVersion, command);

@@ -98,6 +98,7 @@ void fields(Io& io, Like<Io, Extent>& v) {
     io(v.base, v.end, v.object, v.position, v.batch_bytes, v.index_bytes, v.leader_epoch);
     io(v.latest_ms, v.uploaded_ms, v.is_stable);
     if (io.version() >= 8) io(v.origin);
+    if (io.version() >= 9) io(v.checksum);
 }
 template <class Io>
 void fields(Io& io, Like<Io, RemoteLog>& v) {
@@ -169,6 +170,7 @@ template <class Io>
 void fields(Io& io, Like<Io, DropSegments>& v) {
     io(v.topic, v.first_kept);
     if (io.version() >= 5) io(v.config_version);
+    if (io.version() >= 9) io(v.read_end);
 }
 template <class Io>
 void fields(Io& io, Like<Io, AcquireCursor>& v) {

@@ -45,6 +45,9 @@ struct Extent {
     bool is_stable = true;
     // The partition id in the extent's index, if the extent was restored into another partition.
     TopicId origin = 0;
+    // The CRC-32C of the index, which has those of the batches.  It tells this extent from other
+    // records under the same key.  It is 0, and not checked, for uploads below cluster version 9.
+    std::uint32_t checksum = 0;
 
     std::uint64_t size_bytes() const { return std::uint64_t{batch_bytes} + index_bytes; }
     bool operator==(const Extent&) const = default;

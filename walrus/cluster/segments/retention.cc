@@ -4,6 +4,8 @@
 #include <limits>
 #include <optional>
 
+#include "walrus/base/text.h"
+#include "walrus/cluster/metadata/slowest_cursor.h"
 #include "walrus/cluster/metadata/topics/partition_config.h"
 
 namespace walrus::cluster {
@@ -11,15 +13,6 @@ namespace {
 
 // Longer than clients send a batch again.
 constexpr std::uint64_t kProducersMs = 600'000;
-
-// A cursor at no record may begin anywhere again.
-std::optional<Offset> slowest_cursor(const Topic& topic, std::optional<Offset> share_start) {
-    if (topic.cursors.empty()) return share_start;
-    Offset slowest = share_start.value_or(Offset{~std::uint64_t{0}});
-    for (const auto& [consumer, cursor] : topic.cursors)
-        slowest = std::min(slowest, cursor.names_record() ? cursor.offset : Offset{});
-    return slowest;
-}
 
 // Returns true if the topic's cleanup.policy lacks "delete".  Such a topic keeps every key.
 bool is_compact_only(const TopicConfig& config) {
@@ -81,6 +74,8 @@ std::optional<SegmentNumber> RetentionScan::advance(const Topic& topic, std::uin
     const std::optional<Offset> read_up_to = keep.reclaim_read && !is_compact_only(topic.config)
                                                  ? slowest_cursor(topic, share_start)
                                                  : std::nullopt;
+    const std::uint64_t start_ms =
+        leading_number(stored_value(topic.config, kRetentionStartConfig).value_or(""));
     for (auto at = topic.segments.lower_bound(first_kept_); at != topic.segments.end(); ++at) {
         const auto& [number, segment] = *at;
         first_kept_ = number;
@@ -88,8 +83,8 @@ std::optional<SegmentNumber> RetentionScan::advance(const Topic& topic, std::uin
         --budget;
         if (number == topic.last().number || segment.state != SegmentState::kSealed) break;
         const std::uint64_t sealed_ms = sealed_no_later_than_ms(topic, segment);
-        const bool too_old =
-            keep.max_age_ms != 0 && now_ms >= sealed_ms && now_ms - sealed_ms > keep.max_age_ms;
+        const std::uint64_t aged_ms = now_ms - std::min(now_ms, std::max(sealed_ms, start_ms));
+        const bool too_old = keep.max_age_ms != 0 && aged_ms > keep.max_age_ms;
         const bool read = read_up_to && segment.end() <= *read_up_to;
         const bool deleted = segment.end() <= topic.log_start_offset();
         // The last one with records tells the next leader of the producers.
@@ -97,6 +92,7 @@ std::optional<SegmentNumber> RetentionScan::advance(const Topic& topic, std::uin
             topic.compacted.companion != 0 && segment.end() <= topic.compacted.end &&
             (number < last_with_records_ || now_ms - std::min(now_ms, sealed_ms) > kProducersMs);
         if (!too_old && !read && !deleted && !compacted) break;
+        if (!too_old && !deleted && !compacted) read_end_ = segment.end();
     }
     measured_from_ = 0;
     return first_kept_;

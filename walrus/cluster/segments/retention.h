@@ -9,6 +9,9 @@
 
 namespace walrus::cluster {
 
+// The topic config with the time from which retention.ms counts at the earliest.  Restores set it.
+inline constexpr const char* kRetentionStartConfig = "walrus.retention.start.ms";
+
 // Returns the time of the seal.  Earlier releases recorded none for a seal that directly followed a
 // start.  The result is then the next recorded time, or UINT64_MAX.
 std::uint64_t sealed_no_later_than_ms(const Topic& topic, const Segment& segment);
@@ -26,6 +29,9 @@ public:
     std::optional<SegmentNumber> advance(const Topic& topic, std::uint64_t now_ms,
                                          std::size_t& budget,
                                          std::optional<Offset> share_start = {});
+    // Returns the end of the last segment that the finished computation gives up only because every
+    // group has read it, or 0.
+    Offset read_end() const { return read_end_; }
 
 private:
     // Adds up the segments from the newest to the oldest, until they fill a size limit.  Segments
@@ -40,6 +46,7 @@ private:
     std::uint64_t records_ = 0;
     SegmentNumber last_with_records_ = 0;
     SegmentNumber first_kept_ = 0;  // All older segments are known to be past their retention.
+    Offset read_end_;
 };
 
 }  // namespace walrus::cluster

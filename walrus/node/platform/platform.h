@@ -98,6 +98,9 @@ public:
     virtual env::Env& disk() = 0;
     // Measures the file system that holds `path`, or will hold it.
     virtual env::DiskSpace disk_space(const std::string& path) = 0;
+    // Returns when a directory was created, or 0 if the file system does not record that.  A copy
+    // of the directory has another time.
+    virtual std::uint64_t birth_time_ns(const std::string& path) = 0;
 
     // --- only the main loop may use the rest ---
     virtual MemoryLimits memory_limits() = 0;

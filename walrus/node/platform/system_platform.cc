@@ -1,7 +1,9 @@
 #include "walrus/node/platform/system_platform.h"
 
+#include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -92,6 +94,15 @@ env::Env& SystemPlatform::disk() {
 
 env::DiskSpace SystemPlatform::disk_space(const std::string& path) {
     return node::disk_space(path);
+}
+
+std::uint64_t SystemPlatform::birth_time_ns(const std::string& path) {
+    struct statx facts = {};
+    if (::statx(AT_FDCWD, path.c_str(), 0, STATX_BTIME, &facts) != 0 ||
+        (facts.stx_mask & STATX_BTIME) == 0)
+        return 0;
+    return static_cast<std::uint64_t>(facts.stx_btime.tv_sec) * 1'000'000'000 +
+           facts.stx_btime.tv_nsec;
 }
 
 std::uint32_t SystemPlatform::cores() {

@@ -12,6 +12,7 @@ public:
     Random& random() override { return random_; }
     env::Env& disk() override;
     env::DiskSpace disk_space(const std::string& path) override;
+    std::uint64_t birth_time_ns(const std::string& path) override;
 
     MemoryLimits memory_limits() override { return read_memory_limits(); }
     std::uint32_t cores() override;

@@ -4,6 +4,7 @@
 #include <map>
 
 #include "walrus/broker/remote/checkpoint_reader.h"
+#include "walrus/broker/remote/checkpoint_writer.h"
 #include "walrus/broker/remote/extent_damage.h"
 #include "walrus/broker/remote/remote_context.h"
 #include "walrus/node/admin/admin_json.h"
@@ -22,7 +23,8 @@ public:
         : operation_(std::move(operation)),
           core_(core),
           source_(source),
-          is_presence_only_(is_presence_only) {}
+          is_presence_only_(is_presence_only),
+          last_(broker::last_checkpoint(core.state())) {}
 
     void start(std::optional<broker::CheckpointId> wanted) {
         operation_->run([this, wanted] { return load(wanted); },
@@ -50,7 +52,10 @@ private:
         const Result<broker::CheckpointId> id = source_.find(wanted);
         if (!id) return id.error();
         id_ = *id;
-        const Result<broker::Manifest> manifest = broker::read_manifest(source_.store, id_);
+        Result<broker::Manifest> manifest = broker::read_manifest(source_.store, id_);
+        if (manifest && last_ && last_->id == id_ && last_->wall_ms != manifest->wall_ms)
+            manifest = Error{Errc::kCorruption,
+                             "the manifest is not the one that this cluster wrote under its key"};
         const auto visit = [this](const broker::CheckpointEntry& entry) {
             if (const auto* const partition = std::get_if<broker::CheckpointPartition>(&entry))
                 add(*partition);
@@ -189,6 +194,7 @@ private:
     broker::MainCore& core_;
     const CheckpointSource source_;
     const bool is_presence_only_;
+    const std::optional<broker::LastCheckpoint> last_;
     broker::CheckpointId id_ = 0;
     nlohmann::ordered_json document_;
     std::map<cluster::TopicId, std::string> names_;

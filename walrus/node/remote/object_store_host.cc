@@ -91,6 +91,9 @@ ObjectStoreHost::ObjectStoreHost(const Config& config, Platform& platform,
     options.return_bytes_per_second = config.repair_rate_bytes;
     options.is_read_only = config.object_store_read_only;
     options.location_suffix = endpoint_suffix(config);
+    options.directory_birth_ns = [&platform, path = config.data_dir] {
+        return platform.birth_time_ns(path);
+    };
     platform.tuning().remote(options);
     context_ = std::make_shared<broker::RemoteContext>(*store_, std::move(options));
 }

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <atomic>
 #include <initializer_list>
 #include <pugixml.hpp>
 #include <sstream>
@@ -77,7 +78,14 @@ public:
         return write(key, bytes, {});
     }
     Status put_if_absent(const std::string& key, std::string_view bytes) override {
-        return write(key, bytes, {{"if-none-match", "*"}});
+        // Each rejected request would upload the whole object in vain.
+        if (rejects_conditions_)
+            return Error{Errc::kUnsupported,
+                         fmt::format("cannot write {}/{}: the server rejects conditional writes",
+                                     url_, key)};
+        Status written = write(key, bytes, {{"if-none-match", "*"}});
+        if (!written && written.error().code == Errc::kUnsupported) rejects_conditions_ = true;
+        return written;
     }
     Result<std::string> get_whole(const std::string& key) override;
     Status read(const std::string& key, std::uint64_t position,
@@ -117,6 +125,7 @@ private:
     Random& random_;
     http::HttpClient http_;
     CredentialChain credentials_;
+    std::atomic<bool> rejects_conditions_ = false;
     Mutex mutex_;
     std::string region_;  // `mutex_` guards it.
 };

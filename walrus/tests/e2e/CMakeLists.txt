@@ -79,6 +79,7 @@ set(programs
   ../operations/stale_broker_test
   ../operations/tenants_test
   ../objectstore/checkpoints_test
+  ../objectstore/clone_test
   ../objectstore/credentials_test
   ../objectstore/file_store_test
   ../objectstore/restore_test

@@ -2,6 +2,7 @@
 """The operator's commands for checkpoints: listing, verifying and restoring a topic."""
 
 import json
+import struct
 import unittest
 import urllib.error
 import urllib.request
@@ -12,9 +13,12 @@ from bucket_case import TIERED, BucketCase
 from buckets import MINIO, DirectoryBucket
 from lib.certificates import Authority
 from lib.committed import committed_offset
+from lib.kafka_wire import FETCH, text
 from lib.waiting import PATIENCE_S, until
 
 FOR_EVER = {"retention.ms": "-1"}
+OFFSET_FOR_LEADER_EPOCH = 23
+FENCED_LEADER_EPOCH = 74
 NO_SCRUB = "--object-store-scrub-bytes-per-second=0"
 
 
@@ -59,6 +63,25 @@ class Checkpoints(BucketCase):
         for wrong in (["--as=a/b"], ["--as", ""], ["--checkpoint=yesterday"],
                       ["--as=new", "--config=retention.ms=soon"]):
             self.cli(1, "topics", "restore", "t", *wrong, code=2)
+
+    def test_a_running_consumer_learns_where_a_restored_topic_diverges(self) -> None:
+        self.broker(1)
+        self.create(1, "t", FOR_EVER)
+        self.fill(1, "t", range(5))
+        self.checkpoint(1)
+        self.fill(1, "t", range(5, 9))
+        with self.leader_of(1, "t") as client:
+            [epoch] = struct.unpack_from(">i", client.fetch("t", 8)[1], 12)
+        self.cli(1, "--yes", "topics", "delete", "t")
+        self.cli(1, "topics", "restore", "t")
+        self.fill(1, "t", range(5, 12))
+        with self.leader_of(1, "t") as client:
+            fetched = client.ask(FETCH, 9, struct.pack(">iiiibiii", -1, 0, 0, 1, 0, 0, -1, 1) +
+                                 text("t") + struct.pack(">iiiqqii", 1, 0, epoch, 9, -1, 1, 0))
+            validated = client.ask(OFFSET_FOR_LEADER_EPOCH, 2, struct.pack(">i", 1) + text("t") +
+                                   struct.pack(">iiii", 1, 0, -1, epoch)) or b""
+        self.assertIn(text("t") + struct.pack(">iih", 1, 0, FENCED_LEADER_EPOCH), fetched)
+        self.assertEqual(struct.unpack(">q", validated[-8:]), (5,))
 
     def test_verify_names_damage_and_the_next_checkpoint_repairs_it(self) -> None:
         self.broker(1, NO_SCRUB)

@@ -87,7 +87,8 @@ class Tiering(BucketCase):
         self.bucket.write("probes/0123456789abcdef", b"an interrupted check")
         self.bucket.write("probes/notes.txt", b"not ours")
         self.cli(1, "--yes", "topics", "delete", "t")
-        kept = ["generations/00001", "notes.txt", "objects/notes.txt", "probes/notes.txt"]
+        kept = [*self.bucket.keys("generations/"),
+                "notes.txt", "objects/notes.txt", "probes/notes.txt"]
         until(lambda: f"the cleanup of {self.bucket.keys()}", lambda: self.bucket.keys() == kept,
               interval_s=0.2)
 

@@ -1,4 +1,5 @@
 // Restores of one topic into a running cluster.
+#include "walrus/broker/partition/expiry.h"
 #include "walrus/broker/remote/extent_damage.h"
 #include "walrus/broker/remote/topics/stored_topic.h"
 #include "walrus/broker/testing/test_remote.h"
@@ -48,6 +49,27 @@ TEST_F(RestoreOfTopic, ADeletedTopicReturnsWithItsOffsetsConfigsAndGroups) {
     EXPECT_EQ(running.offsets_.back(), 96);
     EXPECT_EQ(RemoteCluster(bucket.options(0), RestoreRequest(), 1).committed("t", Offset{7}),
               written);
+}
+
+TEST_F(RestoreOfTopic, ExpiredRecordsStayForOneRetentionPeriodAfterARestore) {
+    running.make("t", {{"retention.ms", "20000"}});
+    const Texts written = running.fill("t", 5);
+    ASSERT_NE(running.checkpoint(), 0U);
+    const auto expect_one_period = [&](RemoteCluster& cluster) {
+        World& at = cluster.world_;
+        const Expiry expiry(at[at.leader("t")], at.loop(), 500);
+        at.run_for(10'000);
+        EXPECT_EQ(cluster.committed("t"), written);
+        EXPECT_EQ(cluster.topic("t").config.retention.max_age_ms, 20'000U);
+        EXPECT_TRUE(
+            at.run_until([&] { return cluster.topic("t").log_start_offset().value == 5; }, 15'000));
+    };
+    RemoteCluster next(bucket.options(0), RestoreRequest(), 1);
+    expect_one_period(next);
+    ASSERT_TRUE(world.drop(1, "t"));
+    world.run_for(30'000);
+    ASSERT_TRUE(running.restore_topic({.topic = "t"}));
+    expect_one_period(running);
 }
 
 TEST_F(RestoreOfTopic, ACopyOutlivesItsOriginalAndReplacesNothing) {

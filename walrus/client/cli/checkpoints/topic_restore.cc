@@ -73,9 +73,9 @@ Examples:
   walrus-cli topics restore orders --as orders-old --checkpoint 00001-000000000000045
   walrus-cli topics restore orders --config retention.ms=-1
 
-The topic gets the records, offsets and configs that it had at the checkpoint. Its retention
-applies immediately, so use --config to keep records that have expired since. An existing topic
-is never overwritten. `checkpoints list --topic TOPIC` shows the checkpoints to choose from.
+The topic gets the records, offsets and configs that it had at the checkpoint. For the restored
+records, retention.ms counts from the restore (walrus.retention.start.ms). An existing topic is
+never overwritten. `checkpoints list --topic TOPIC` shows the checkpoints to choose from.
 
 Exit codes: 0 the topic is readable (check the warnings), 1 it exists or the restore has failed,
 2 the request is invalid or impossible, 3 no checkpoint has the topic, 4 the broker or the object

@@ -7,6 +7,8 @@
 #include "walrus/cluster/metadata/placement.h"
 #include "walrus/cluster/metadata/reassignment.h"
 #include "walrus/cluster/metadata/segment_list.h"
+#include "walrus/cluster/metadata/share_state.h"
+#include "walrus/cluster/metadata/slowest_cursor.h"
 #include "walrus/cluster/metadata/sparse_segment.h"
 #include "walrus/cluster/metadata/start_offset.h"
 #include "walrus/cluster/metadata/topics/partition_config.h"
@@ -228,6 +230,10 @@ CommandResult apply_body(ClusterData& data, Index index, const DropSegments& com
         return result;
     }
     if (is_cleanup_stale(data, *topic, command.config_version))
+        return rejected(Outcome::kStaleVersion);
+    // A group may have been reset, or have made its first commit, since the proposal.
+    if (command.read_end != Offset() &&
+        slowest_cursor(*topic, slowest_share_start(data, topic->id)) < command.read_end)
         return rejected(Outcome::kStaleVersion);
     result.segment = defer_pinned_drop(data, index, *topic, command.first_kept);
     const Offset local_start = topic->first().base;

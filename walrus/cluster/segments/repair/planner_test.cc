@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "walrus/cluster/metadata/command_codec.h"
 #include "walrus/cluster/metadata/test_cluster_state.h"
 #include "walrus/cluster/segments/repair_planner.h"
 
@@ -158,6 +159,31 @@ TEST_F(RepairPlannerTest, RetentionBoundsItsProposalsAndContinuesWhenTheyAreAppl
     complete_everything();
     EXPECT_EQ(max_proposals_, RetentionPlanner::kMaxProposals);
     for (const auto& [id, topic] : test_.state.data().topics) EXPECT_EQ(topic.segments.size(), 1U);
+}
+
+TEST_F(RepairPlannerTest, ReadSegmentsStayIfAGroupIsResetBeforeTheirDeletionIsApplied) {
+    const TopicId topic = create(5, {.retention = {.reclaim_read = true}});
+    test_.run(set_version_state({.current = kClusterVersion9, .target = kClusterVersion9}));
+    const auto commit = [&](std::uint64_t offset) {
+        test_.run(ChangeOffsets{{{"g", test_.state.applied_index(), {{topic, Offset{offset}}}}}});
+    };
+    commit(4);
+    tick(10);
+    ASSERT_EQ(out_.proposals.size(), 1U);
+    const std::string proposed = encode(Command{.body = std::exchange(out_, {}).proposals.front()});
+    commit(1);
+    EXPECT_EQ(test_.run(decode_command(as_bytes(proposed))->body).outcome, Outcome::kStaleVersion);
+    tick(40);
+    complete_everything();
+    EXPECT_EQ(test_.state.topic(topic)->log_start_offset(), Offset{1});
+}
+
+TEST_F(RepairPlannerTest, RetentionByAgeCountsFromItsStartAtTheEarliest) {
+    TopicConfig config{.retention = {.max_age_ms = 100}};
+    config.settings[kRetentionStartConfig] = "1000000";
+    const Topic& topic = *test_.state.topic(create(3, config));
+    EXPECT_EQ(first_kept_segment(topic, 1'000'100), 1U);
+    EXPECT_EQ(first_kept_segment(topic, 1'000'101), 4U);
 }
 
 TEST_F(RepairPlannerTest, RetentionBySizeIsComputedInSlices) {

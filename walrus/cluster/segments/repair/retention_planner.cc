@@ -69,12 +69,13 @@ void RetentionPlanner::resume_pass(Output& out) {
         if (has_empty || (*first_kept > partition.first().number &&
                           (partition.first().end() <= first_needed_offset(partition) ||
                            may_clean_up(state_.data(), partition))))
-            propose(partition, *first_kept, out);
+            propose(partition, *first_kept, scan_.read_end(), out);
     }
     next_.reset();
 }
 
-void RetentionPlanner::propose(const Topic& partition, SegmentNumber goal, Output& out) {
+void RetentionPlanner::propose(const Topic& partition, SegmentNumber goal, Offset read_end,
+                               Output& out) {
     const Offset needed = first_needed_offset(partition);
     const bool may_expire = may_clean_up(state_.data(), partition);
     auto kept = partition.segments.begin();
@@ -84,10 +85,13 @@ void RetentionPlanner::propose(const Topic& partition, SegmentNumber goal, Outpu
         else
             goal = kept->first;
     }
-    proposed_[partition.id] = {goal, kept->first, partition.version, ticks_};
+    proposed_[partition.id] = {goal, kept->first, partition.version, ticks_, read_end};
     const bool expires = kept != partition.segments.begin() && kept->second.base > needed;
-    out.proposals.emplace_back(DropSegments{partition.id, kept->first,
-                                            expires ? cleanup_condition(state_, partition) : 0});
+    DropSegments drop{partition.id, kept->first,
+                      expires ? cleanup_condition(state_, partition) : 0};
+    if (expires && state_.cluster_version() >= kClusterVersion9)
+        drop.read_end = std::min(read_end, kept->second.base);
+    out.proposals.emplace_back(drop);
 }
 
 void RetentionPlanner::update(TopicId id, Output& out) {
@@ -101,7 +105,7 @@ void RetentionPlanner::update(TopicId id, Output& out) {
     proposed_.erase(found);
     if (partition != nullptr && !is_deferred && partition->version == drop.config_version &&
         partition->first().number < drop.goal)
-        return propose(*partition, drop.goal, out);
+        return propose(*partition, drop.goal, drop.read_end, out);
     resume_pass(out);
 }
 

@@ -40,11 +40,12 @@ private:
         SegmentNumber proposed = 0;  // At most `goal`.
         Index config_version = 0;    // From which `goal` was derived.
         std::uint64_t tick = 0;
+        Offset read_end = {};  // See RetentionScan.
     };
 
     // Checks partitions until the budget of this tick or the limit on proposals is reached.
     void resume_pass(Output& out);
-    void propose(const Topic& partition, SegmentNumber goal, Output& out);
+    void propose(const Topic& partition, SegmentNumber goal, Offset read_end, Output& out);
 
     const ClusterState& state_;
     std::optional<TopicId> next_;  // Set during a pass.

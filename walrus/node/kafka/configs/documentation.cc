@@ -121,6 +121,10 @@ constexpr auto kDocumentedConfigs = std::to_array<DocumentedConfig>({
     {"walrus.retention.records",
      "Number of records per partition above which the oldest segments are deleted. -1 means no "
      "limit."},
+    {"walrus.retention.start.ms",
+     "Time, in milliseconds since 1970, from which `retention.ms` counts for older records. A "
+     "restore sets it to the time of the restore, so that the restored records stay for a whole "
+     "retention period. Delete the config to let them expire by their timestamps."},
     {"walrus.segment.records",
      "Number of records at which the open segment is sealed. Leadership then moves as "
      "`walrus.leader.rotation` says."},

@@ -47,6 +47,7 @@ public:
     Random& random() override { return random_; }
     testing::SimEnv& disk() override { return *disk_; }
     env::DiskSpace disk_space(const std::string& path) override;
+    std::uint64_t birth_time_ns(const std::string& /*path*/) override { return 0; }
     node::MemoryLimits memory_limits() override {
         return {.physical_bytes = std::uint64_t{8} << 30};
     }
