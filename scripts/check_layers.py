@@ -41,7 +41,7 @@ ROOMS = {
     # The programs' verbs on a log are the engine's own; only client/cli uses them.
     "client": "env records net protocol wal/tool recovery http oauth",
     "recovery": "env records wal raft raft/storage cluster/metadata cluster/store cluster/member"
-    " broker",
+    " broker objectstore",
     "node": "env records net protocol wal raft raft/storage cluster/metadata cluster/segments"
     " cluster/store cluster/member broker client objectstore oauth",
     "testing": "env net objectstore",

@@ -153,6 +153,7 @@ void ClusterBroker::topic_changed(cluster::TopicId id) {
     if (is_first) publish_partitions(topic->name);
     if (is_first || topic == nullptr) topic_admin_->update(id);
     if (topic != nullptr) reassignments_.update(*topic);
+    if (topic != nullptr) transactions_.partition_changed(*topic);
     records_.topic_changed(id);
     if (topic != nullptr && remote_storage_ != nullptr) remote_storage_->partition_changed(*topic);
     share_groups_->sessions().topic_changed(id);

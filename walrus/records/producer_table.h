@@ -60,6 +60,9 @@ public:
     // the batches that this table has recorded.
     void copy_expiry(const ProducerTable& leader);
 
+    // Records that the table does not know the aborted transactions before `offset`.
+    void forget_aborts_before(Offset offset) { transactions_.forget_before(offset); }
+
     struct Remembered {
         std::uint32_t first_sequence = 0;
         std::uint32_t records = 0;

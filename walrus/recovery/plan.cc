@@ -8,6 +8,7 @@
 
 #include "walrus/base/defect.h"
 #include "walrus/broker/notes.h"
+#include "walrus/broker/remote/bucket.h"
 #include "walrus/broker/topics/topic_names.h"
 #include "walrus/broker/transactions/transaction.h"
 #include "walrus/cluster/member/min_in_sync_restorer.h"
@@ -33,7 +34,11 @@ constexpr std::uint64_t kSkippedProducerIds = std::uint64_t{1} << 32;
 class MetadataRewrite {
 public:
     MetadataRewrite(cluster::ClusterData& data, Plan& plan)
-        : data_(data), survivors_(plan.inventories), report_(plan.report), index_(plan.index) {}
+        : data_(data),
+          survivors_(plan.inventories),
+          report_(plan.report),
+          uploads_(plan.uploads),
+          index_(plan.index) {}
 
     void run() {
         data_.applied_index = index_;
@@ -50,6 +55,10 @@ public:
                 compacted_from_[partition.compacted.companion] = &partition;
         for (auto& [id, partition] : data_.topics) {
             for (auto& [number, segment] : partition.segments) seal(partition, segment);
+            for (const Loss& loss : std::exchange(losses_, {})) {
+                cluster::keep_uploaded_records(data_, id, loss.begin, loss.end, index_);
+                report_loss(partition, loss.begin, loss.end, loss.is_certain);
+            }
             // As after any seal, a segment with records has a later producer state.
             if (partition.last().length > 0) partition.producer_state.clear();
             raise_leader_epoch(partition);
@@ -62,13 +71,20 @@ public:
         for (const auto& [id, partition] : std::as_const(data_).topics)
             cluster::forget_extents(data_, id,
                                     std::min(needed_in_bucket_[id], partition.last().base), index_);
-        for (std::vector<LostRange>* const ranges : {&report_.losses, &report_.in_object_store})
-            std::ranges::sort(*ranges, {}, [](const LostRange& range) {
-                return std::tie(range.topic, range.partition, range.begin);
-            });
+        const auto position = [](const LostRange& range) {
+            return std::tie(range.topic, range.partition, range.begin);
+        };
+        std::ranges::sort(report_.losses, {}, position);
+        std::ranges::sort(uploads_, {}, [&](const Upload& each) { return position(each.range); });
     }
 
 private:
+    struct Loss {
+        Offset begin;
+        Offset end;
+        bool is_certain = false;
+    };
+
     bool survives(cluster::NodeId id) const {
         return std::ranges::binary_search(report_.survivors, id);
     }
@@ -123,7 +139,7 @@ private:
 
     std::ptrdiff_t surviving_replicas(const Segment& segment) const {
         return std::ranges::count_if(segment.replicas, [&](const cluster::ReplicaId& replica) {
-            return survives(replica.node);
+            return survives(replica.node) && segment.has_complete_replica(replica.node);
         });
     }
 
@@ -147,14 +163,14 @@ private:
         }
         if (segment.state == cluster::SegmentState::kSealed) {
             segment.lost_records += segment.length - kept.length;
-            report_loss(partition, segment.base + kept.length, segment.base + segment.length, true);
+            losses_.push_back({segment.base + kept.length, segment.base + segment.length, true});
         } else {
             segment.sealed_ms = survivors_.front().wall_ms;
             // Only sealed segments of compaction output are ever read.
             if (!partition.is_companion() && !has_fence_quorum(segment)) {
                 segment.lost_records = segment.max_records - kept.length;
-                report_loss(partition, segment.base + kept.length,
-                            segment.base + segment.max_records, surviving_replicas(segment) == 0);
+                losses_.push_back({segment.base + kept.length, segment.base + segment.max_records,
+                                   surviving_replicas(segment) == 0});
             }
         }
         segment.state = cluster::SegmentState::kSealed;
@@ -185,29 +201,24 @@ private:
             const Offset uploaded = std::min(end, log->stable_end());
             Offset& needed = needed_in_bucket_[partition->id];
             needed = std::max(needed, log->find(Offset{uploaded.value - 1})->end);
-            add_range(report_.in_object_store, *partition, begin, uploaded, true);
+            for (Offset next = begin; next < uploaded;) {
+                const cluster::Extent& extent = *log->find(next);
+                const Offset from = std::exchange(next, std::min(extent.end, uploaded));
+                uploads_.push_back({range_of(*partition, from, next, true), partition->id, extent});
+            }
             // The bucket may have all that an open segment ever had.
             is_certain = is_certain && (stored.is_companion() || end <= partition->last().base);
             begin = uploaded;
         }
         if (log != nullptr && begin < std::min(end, log->end()))
             report_.has_losses_in_checkpoints = true;
-        add_range(report_.losses, *partition, begin, end, is_certain);
+        if (begin < end) add_range(report_.losses, range_of(*partition, begin, end, is_certain));
     }
 
-    static void add_range(std::vector<LostRange>& ranges, const Topic& partition, Offset begin,
-                          Offset end, bool is_certain) {
-        if (begin >= end) return;
+    static LostRange range_of(const Topic& partition, Offset begin, Offset end, bool is_certain) {
         const auto name = broker::parse_cluster_topic(partition.name)
                               .value_or(broker::PartitionName{partition.name});
-        LostRange* last = ranges.empty() ? nullptr : &ranges.back();
-        if (last != nullptr && last->topic == name.topic && last->partition == name.partition &&
-            last->end == begin.value && last->is_certain == is_certain) {
-            last->end = end.value;
-            return;
-        }
-        ranges.push_back(
-            {std::string(name.topic), name.partition, begin.value, end.value, is_certain});
+        return {std::string(name.topic), name.partition, begin.value, end.value, is_certain};
     }
 
     // Appends an empty segment, from whose leader epoch the controller continues.
@@ -247,7 +258,9 @@ private:
     cluster::ClusterData& data_;
     const Inventories& survivors_;
     Report& report_;
+    std::vector<Upload>& uploads_;
     const cluster::Index index_;
+    std::vector<Loss> losses_;  // Those of the partition that is being sealed.
     std::map<cluster::TopicId, Offset> needed_in_bucket_;  // The remote logs are kept up to here.
     std::map<cluster::TopicId, const Topic*>
         compacted_from_;  // By the id of the compaction output.
@@ -293,6 +306,8 @@ Result<Plan> make_plan(Inventories inventories) {
         WALRUS_RETURN_IF_ERROR(add_survivor(plan, *data, survivor));
 
     MetadataRewrite(*data, plan).run();
+    if (const auto stored = data->notes.find(broker::kLocationsNote); stored != data->notes.end())
+        plan.bucket_location = stored->second.text.substr(0, stored->second.text.find('\n'));
     if (const auto fault = cluster::fault_of(*data))
         return Error{Errc::kCorruption,
                      fmt::format("the survivors' replicas contradict their metadata ({}); recover "

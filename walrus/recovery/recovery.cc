@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "walrus/recovery/survivor.h"
+#include "walrus/recovery/upload_check.h"
 
 namespace walrus::recovery {
 namespace {
@@ -89,7 +90,7 @@ Result<Outcome> recover(env::Env& env, const Request& request) {
                                           ? interrupted->stored_inventories()
                                           : read_exports(env, request.inventory_files);
     if (!inventories) return inventories.error();
-    const Result<Plan> plan = make_plan(*std::move(inventories));
+    Result<Plan> plan = make_plan(*std::move(inventories));
     if (!plan) return plan.error();
 
     bool is_complete = interrupted == nullptr;
@@ -98,6 +99,7 @@ Result<Outcome> recover(env::Env& env, const Request& request) {
         is_complete = is_complete && survivor.file().current_cluster() == plan->cluster;
     }
     if (is_complete || plan->report.lost_brokers.empty()) return Outcome::kNothingToDo;
+    check_uploads(env, request.bucket, *plan);
     if (!request.confirm(plan->report)) return Outcome::kDeclined;
 
     for (Survivor& survivor : *survivors) WALRUS_RETURN_IF_ERROR(survivor.begin(*plan));

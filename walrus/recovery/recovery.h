@@ -2,6 +2,8 @@
 #pragma once
 
 #include <functional>
+#include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -19,6 +21,16 @@ struct BrokerDirectories {
     std::vector<std::string> extra = {};
 };
 
+// How to read the object store.  The fields are the broker's settings that begin with object_store.
+struct BucketAccess {
+    std::string url = {};  // If it is empty, the URL and the endpoint come from the metadata.
+    std::string endpoint = {};
+    std::string region = {};
+    std::string ca_file = {};
+    std::string addressing = {};
+    std::map<std::string, std::string, std::less<>> environment = {};  // HOME and AWS_*.
+};
+
 struct Request {
     std::vector<BrokerDirectories> brokers = {};  // The survivors on this host.
     // The files of export_inventories() for all survivors.  Empty: all survivors are on this host.
@@ -28,6 +40,8 @@ struct Request {
     // Null selects the system's clock and randomness.
     Clock* clock = nullptr;
     Random* random = nullptr;
+    // Without it, the records that only the object store has are reported as unverified.
+    std::optional<BucketAccess> bucket = {};
 };
 
 enum class Outcome {

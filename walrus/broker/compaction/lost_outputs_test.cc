@@ -44,10 +44,11 @@ protected:
     // Returns the message of the result or of the error.
     std::string operate(member::OperationKind kind) {
         std::string message;
-        world_.member(1).operate({.kind = kind, .node = 3, .topic = "t", .reason = "lost"}, 20'000,
-                                 [&](const Result<std::string>& result) {
-                                     message = result ? *result : result.error().message;
-                                 });
+        world_.member(1).operate(
+            {.kind = kind, .node = 3, .topic = "t", .reason = "lost", .brokers = {{3}}}, 20'000,
+            [&](const Result<std::string>& result) {
+                message = result ? *result : result.error().message;
+            });
         EXPECT_TRUE(world_.run_until([&] { return !message.empty(); }));
         return message;
     }
@@ -212,6 +213,101 @@ TEST_F(LostOutputTest, TheControllerDeletesAnUnfinishedOutputWithoutALeader) {
     ASSERT_NE(state().find_topic("/compacted/t@1"), nullptr);
     EXPECT_TRUE(world_.run_until([&] { return state().find_topic("/compacted/t@1") == nullptr; }));
     EXPECT_NE(state().topic(partition().compacted.companion), nullptr);
+}
+
+// The topic "t" is only on broker 3, and has open and aborted transactions among its last records.
+class LostTransactionsTest : public ::testing::Test {
+protected:
+    void create(const std::string& segment_records) {
+        TopicSpec spec{"t", 1, 1, {{"walrus.segment.records", segment_records}}};
+        spec.assignments = {{3}};
+        ASSERT_TRUE(world_.create(1, spec));
+    }
+    void write_transactions() {
+        cluster_.append("t", {"before"});
+        open_ = cluster_.init("open");
+        cluster_.write(open_, "t", "open");
+        const Transactor other = cluster_.init("other");
+        cluster_.write(other, "t", "aborted");
+        ASSERT_EQ(cluster_.end(other, false), ErrorCode::kNone);
+        cluster_.write(other, "t", "committed");
+        if (takes_checkpoints_) {
+            ASSERT_NE(cluster_.checkpoint(), 0U);
+        }
+        ASSERT_EQ(cluster_.end(other, true), ErrorCode::kNone);
+        cluster_.append("t", {"plain"});
+        if (takes_checkpoints_) {
+            ASSERT_NE(cluster_.checkpoint(), 0U);
+        }
+    }
+    std::string give_up(cluster::NodeId broker) {
+        world_.kill(broker);
+        EXPECT_TRUE(world_.run_until([&] { return !cluster_.data().nodes.at(broker).serves(); }));
+        return operate(
+            {.kind = member::OperationKind::kUncleanSeal, .topic = "t", .reason = "lost"});
+    }
+    std::string operate(member::Operation operation) {
+        std::string message;
+        world_.member(1).operate(std::move(operation), 20'000,
+                                 [&](const Result<std::string>& result) {
+                                     message = result ? *result : result.error().message;
+                                 });
+        EXPECT_TRUE(world_.run_until([&] { return !message.empty(); }));
+        world_.run_for(500);
+        return message;
+    }
+
+    const RemoteCluster::Texts expected_ = {"before", "committed", "plain"};
+    bool takes_checkpoints_ = true;
+    Transactor open_;
+    TestBucket bucket_;
+    RemoteCluster cluster_{bucket_.options(3'600'000)};
+    World& world_ = cluster_.world_;
+};
+
+TEST_F(LostTransactionsTest, AnUncleanSealAbortsTheOpenTransactionAndKeepsTheUploadedRecords) {
+    create("100");
+    write_transactions();
+    EXPECT_THAT(give_up(3), HasSubstr("offsets 0 to 6 are kept in the object store"));
+    EXPECT_EQ(cluster_.committed("t"), expected_);
+    EXPECT_NE(cluster_.end(open_, true), ErrorCode::kNone);
+    ASSERT_NE(cluster_.checkpoint(), 0U);
+    ASSERT_TRUE(world_.run_until([&] { return cluster_.topic("t").compacted.end.value == 100; }));
+    EXPECT_EQ(cluster_.committed("t"), expected_);
+    EXPECT_EQ(cluster::fault_of(cluster_.data()), std::nullopt);
+    EXPECT_EQ(RemoteCluster(bucket_.options(0), RestoreRequest(), 1).committed("t"), expected_);
+}
+
+TEST_F(LostTransactionsTest, TheUploadedRecordsOfSealedSegmentsAreKeptToo) {
+    create("2");
+    write_transactions();
+    give_up(3);
+    EXPECT_EQ(cluster_.committed("t"), expected_);
+    EXPECT_EQ(cluster::fault_of(cluster_.data()), std::nullopt);
+}
+
+TEST_F(LostTransactionsTest, AbortedRecordsOfAStoppedBrokerStayHiddenAfterItsReturn) {
+    takes_checkpoints_ = false;
+    cluster_.make("t", {{"walrus.replication.factor", "1"}});
+    operate({.kind = member::OperationKind::kTransferTopic, .node = 2, .topic = "t"});
+    write_transactions();
+    operate({.kind = member::OperationKind::kTransferTopic, .node = 3, .topic = "t"});
+    world_.kill(2);
+    ASSERT_TRUE(world_.run_until([&] { return !world_.member(1).state().node(2)->serves(); }));
+    // Broker 3 keeps running, because the quorum needs it.
+    const cluster::SegmentKey key{cluster_.topic("t").id, cluster_.topic("t").last().number};
+    member::ClusterMember& controller = world_.member(world_.controller());
+    controller.propose(
+        cluster::BeginSeal{key, cluster_.topic("t").last().epoch}, [&](const auto& result) {
+            controller.propose(
+                cluster::UncleanSeal{.key = key, .expect_epoch = result->epoch, .reason = "test"},
+                [](const auto&) {});
+        });
+    world_.run_for(2'000);
+    ASSERT_GT(cluster_.topic("t").segment(key.segment)->lost_records, 0U);
+    world_.start(2);
+    world_.run_for(2'000);
+    EXPECT_EQ(cluster_.committed("t"), expected_);
 }
 
 }  // namespace

@@ -34,6 +34,14 @@ bool may_have_marker_in_bucket(Core& core, cluster::TopicId id, Offset offset) {
     return false;
 }
 
+// Returns true if an unclean seal has given up the offset before `offset`.
+bool follows_lost_offsets(const cluster::Topic* topic, Offset offset) {
+    if (topic == nullptr || offset == Offset()) return false;
+    const cluster::Segment* const segment =
+        cluster::segment_containing(*topic, Offset{offset.value - 1});
+    return segment != nullptr && segment->lost_records > 0 && segment->end() == offset;
+}
+
 // Adds the aborted transactions of the offsets up to `end`, as the stable extents list them.
 void find_aborted_in_bucket(Core& core, Reading reading, Offset end, AbortSearch::Aborted found,
                             AbortSearch::Done done) {
@@ -118,6 +126,10 @@ void AbortSearch::read_ahead(const std::shared_ptr<Question>& question) {
     const bool has_markers = scan.seen.stable_end(question->to) == question->to;
     if (scan.end >= question->known_from || has_markers) {
         Aborted all = scan.seen.aborted_in(question->from, question->to);
+        // The ledger was lost there, so it cannot know the transactions that are still open.
+        if (!has_markers && follows_lost_offsets(core_.topic(topic_), question->known_from))
+            for (const auto& [producer, first] : scan.seen.open)
+                all.push_back({producer, first, Offset{question->known_from.value - 1}});
         all.insert(all.end(), question->known.begin(), question->known.end());
         if (scans_.size() == kKeptScans) scans_.erase(scans_.begin());
         scans_.push_back(std::move(scan));

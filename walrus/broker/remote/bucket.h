@@ -56,6 +56,8 @@ struct BucketClaim {
     bool operator==(const BucketClaim&) const = default;
 };
 inline constexpr const char* kBucketClaimNote = "cluster/object-store";
+// Each line of this metadata entry is an accepted location: "URL" or "URL at ENDPOINT".
+inline constexpr const char* kLocationsNote = "cluster/object-store/locations";
 std::optional<BucketClaim> bucket_claim(const cluster::ClusterState& state);
 std::string encode(const BucketClaim& claim);
 

@@ -9,8 +9,6 @@
 namespace walrus::broker {
 namespace {
 
-constexpr const char* kLocationsNote = "cluster/object-store/locations";
-
 std::string announcement_note(cluster::NodeId broker) {
     return fmt::format("cluster/object-store/location/{}", broker);
 }

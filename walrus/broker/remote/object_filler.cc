@@ -7,13 +7,19 @@
 #include "walrus/broker/mutants.h"
 #include "walrus/broker/partition/batch_cursor.h"
 #include "walrus/broker/remote/object_commit.h"
+#include "walrus/records/batch_check.h"
 
 namespace walrus::broker {
 namespace {
 
+// This limit bounds the size of a CommitObject command.
+constexpr std::size_t kMaxUnstableTransactions = 8'192;
+
 // Adds the batches from `position` up to `end` or a full object, and returns the offset after them.
+// It records their transactions in `transactions`, unless that is null.
 Result<Offset> pack_batches(FetchedBatches batches, Offset position, Offset end,
-                            std::uint64_t object_bytes, ObjectBuilder& builder) {
+                            std::uint64_t object_bytes, ObjectBuilder& builder,
+                            records::TransactionLedger* transactions) {
     BatchCursor cursor(std::move(batches));
     while (position < end && builder.size_bytes() < object_bytes) {
         const auto next = cursor.next();
@@ -24,6 +30,9 @@ Result<Offset> pack_batches(FetchedBatches batches, Offset position, Offset end,
         const Status verified = batch.verify(records::Gaps::kTaken);
         if (!verified && verified.error().code == Errc::kCorruption) return verified.error();
         if (!builder.add_batch_from(batch, position)) builder.add_batch(batch);
+        if (transactions != nullptr)
+            transactions->record(records::stamp_of(batch),
+                                 Offset{static_cast<std::uint64_t>(batch.base_offset())});
         position = Offset{static_cast<std::uint64_t>(batch.last_offset()) + 1};
     }
     return position;
@@ -43,6 +52,9 @@ ObjectFiller::ObjectFiller(Core& core, member::Jobs& jobs, std::uint64_t object_
 void ObjectFiller::start(UploadTask task) {
     position_ = task.range.from;
     is_stable_ = task.range.starts_stable;
+    transactions_.reset();
+    if (auto before = std::exchange(task.append.unstable_transactions, std::nullopt))
+        transactions_ = std::make_shared<records::TransactionLedger>(*std::move(before));
     builder_->begin_extent(task.append.topic, position_);
     filled_.partitions.push_back(task.append.topic);
     task_ = std::move(task);
@@ -75,8 +87,9 @@ void ObjectFiller::on_read(FetchedBatches batches) {
     if (!mutant_on(Mutant::kExtentLacksAborts)) builder_->add_aborted(batches.aborted);
     jobs_.run(
         [batches = std::move(batches), position = position_, end = task_->range.end,
-         object_bytes = object_bytes_, builder = builder_] {
-            return pack_batches(batches, position, end, object_bytes, *builder);
+         object_bytes = object_bytes_, builder = builder_,
+         transactions = is_stable_ ? nullptr : transactions_] {
+            return pack_batches(batches, position, end, object_bytes, *builder, transactions.get());
         },
         [weak = weak_from_this()](const Result<Offset>& end) {
             if (const auto self = weak.lock()) self->on_packed(end);
@@ -106,6 +119,11 @@ void ObjectFiller::end_extent() {
     if (builder_->is_extent_empty()) return;
     task_->append.extents.push_back(
         builder_->end_extent(task_->name, is_stable_, core_.loop.wall_ms()));
+    if (is_stable_ || transactions_ == nullptr) return;
+    const std::size_t count = transactions_->open.size() + transactions_->aborted.size();
+    if (listed_transactions_ + count > kMaxUnstableTransactions) return;
+    listed_transactions_ += count;
+    task_->append.unstable_transactions = *transactions_;
 }
 
 void ObjectFiller::end_task() {

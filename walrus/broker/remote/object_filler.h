@@ -16,7 +16,7 @@ struct UploadTask {
     std::shared_ptr<ClusterPartitionView> partition;
     std::string name;  // As the metadata names the partition.
     UploadRange range;
-    cluster::RemoteAppend append;  // The filler adds the extents.
+    cluster::RemoteAppend append;  // The filler adds the extents and their transactions.
 };
 
 struct FilledObject {
@@ -58,6 +58,9 @@ private:
     std::optional<UploadTask> task_;
     Offset position_;
     bool is_stable_ = true;
+    // The transactions of the task's unstable extents.  The loop leaves them alone during a job.
+    std::shared_ptr<records::TransactionLedger> transactions_;
+    std::size_t listed_transactions_ = 0;  // The number of transactions in `filled_.command`.
 };
 
 }  // namespace walrus::broker

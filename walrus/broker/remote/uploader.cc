@@ -34,6 +34,19 @@ std::string producer_state_before(const Core& core, const cluster::SegmentKey& o
     return state.size() <= cluster::kMaxProducerStateBytes ? state : "";
 }
 
+// Returns the transactions of the unstable extents that the upload continues, if they are known.
+std::optional<records::TransactionLedger> transactions_before(const cluster::ClusterState& state,
+                                                              const LedPartition& partition,
+                                                              const UploadRange& range) {
+    if (state.cluster_version() < cluster::kClusterVersion9) return std::nullopt;
+    if (range.starts_stable) return records::TransactionLedger();
+    const cluster::RemoteLog* const log =
+        is_outdated_by_compaction(partition.topic, partition.log)
+            ? state.data().remote_log(cluster::replacement_key(partition.topic.id))
+            : partition.log;
+    return log == nullptr ? std::nullopt : log->unstable_transactions;
+}
+
 }  // namespace
 
 Uploader::Uploader(MainCore& core, FindPartition find)
@@ -296,7 +309,11 @@ std::optional<UploadTask> Uploader::next_task() {
         return UploadTask{find_(id)->shared_from_this(),
                           topic.name,
                           *range,
-                          {id, topic.last().number, topic.compacted.companion}};
+                          {id,
+                           topic.last().number,
+                           topic.compacted.companion,
+                           {},
+                           transactions_before(core_.state(), *partition, *range)}};
     }
     return std::nullopt;
 }

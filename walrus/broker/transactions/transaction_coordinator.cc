@@ -15,6 +15,7 @@
 #include "walrus/broker/transactions/forced_abort.h"
 #include "walrus/broker/transactions/markers.h"
 #include "walrus/cluster/metadata/note_budget.h"
+#include "walrus/cluster/metadata/segment_list.h"
 
 namespace walrus::broker {
 namespace {
@@ -75,6 +76,27 @@ std::vector<const Transaction*> TransactionCoordinator::committing() const {
     for (const auto& [name, active] : active_)
         if (active.stored.state == TransactionState::kCommitting) found.push_back(&active.stored);
     return found;
+}
+
+void TransactionCoordinator::partition_changed(const cluster::Topic& partition) {
+    const cluster::RemoteLog* const log =
+        is_coordinator() ? core_.state().data().remote_log(partition.id) : nullptr;
+    if (log == nullptr) return;
+    for (const records::AbortedRange& range : log->aborted) {
+        const cluster::Segment* const segment =
+            cluster::segment_containing(partition, range.marker);
+        if (segment == nullptr || segment->lost_records == 0) continue;
+        const std::string name(name_of(static_cast<std::int64_t>(range.producer)));
+        const auto found = active_.find(name);
+        // A transaction that has changed since the seal is a later one.
+        if (found == active_.end() || found->second.version > segment->version) continue;
+        const auto rule = [this, id = partition.id](Transaction& transaction, cluster::ProducerId) {
+            if (transaction.state == TransactionState::kOngoing && transaction.has(id))
+                has_transaction_version_2() ? transaction.time_out() : transaction.fence();
+            return ErrorCode::kNone;
+        };
+        if (found->second.stored.state == TransactionState::kOngoing) submit(name, {.rule = rule});
+    }
 }
 
 void TransactionCoordinator::abort_in_partition(const Transactor& who, const TopicPartition& place,

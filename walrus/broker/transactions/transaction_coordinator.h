@@ -88,6 +88,9 @@ public:
     // Returns the transactions whose commit is in progress.  The pointers last until the next call.
     std::vector<const Transaction*> committing() const;
     TransactionStats stats() const;
+    // Aborts the open transactions whose records an unclean seal has aborted in this partition, so
+    // that their producers cannot commit.
+    void partition_changed(const cluster::Topic& partition);
 
     // The remaining methods work on every broker, from the metadata that it has applied.
 

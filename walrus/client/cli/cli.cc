@@ -53,6 +53,7 @@ void take_environment(const Environment& environment, Context& context) {
     take(environment.kafka_address, context.kafka_address);
     take(environment.admin_address, context.admin_address);
     context.tls = environment.tls;
+    context.aws_variables = environment.aws_variables;
     context.admin_token = environment.admin_token;
     const std::string state = !environment.state_home.empty() ? environment.state_home
                               : environment.home.empty()      ? ""

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -44,6 +45,8 @@ struct Environment {
     std::string home;            // HOME
     bool no_colour = false;      // NO_COLOR is set.
     bool dumb_terminal = false;  // TERM=dumb: nothing can be overwritten.
+    // HOME, SSL_CERT_FILE and AWS_*, by name.  They give access to the object store.
+    std::map<std::string, std::string, std::less<>> aws_variables = {};
 };
 
 struct Context {
@@ -54,6 +57,7 @@ struct Context {
     std::vector<std::string> properties;  // "name=value", of librdkafka.
     Output output = Output::kText;
     std::string admin_token;  // "": the admin port wants none.
+    std::map<std::string, std::string, std::less<>> aws_variables;  // As in Environment.
     std::uint32_t timeout_ms = 10'000;
     bool quiet = false;
     bool yes = false;      // Destructive verbs do not ask.

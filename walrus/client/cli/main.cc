@@ -1,5 +1,8 @@
 // walrus-cli: the program.  The only file of the room that reads the environment.
+#include <unistd.h>
+
 #include <cstdlib>
+#include <string_view>
 
 #include "walrus/client/cli/cli.h"
 #include "walrus/net/tls/system_certificates.h"
@@ -9,6 +12,17 @@ namespace {
 std::string variable(const char* name) {
     const char* value = std::getenv(name);
     return value == nullptr ? "" : value;
+}
+
+std::map<std::string, std::string, std::less<>> aws_variables() {
+    std::map<std::string, std::string, std::less<>> found;
+    for (char** each = environ; *each != nullptr; ++each) {
+        const std::string_view line = *each;
+        const std::string name(line.substr(0, line.find('=')));
+        if (name.starts_with("AWS_") || name == "HOME" || name == "SSL_CERT_FILE")
+            found[name] = variable(name.c_str());
+    }
+    return found;
 }
 
 }  // namespace
@@ -26,6 +40,7 @@ int main(int argc, char** argv) {
         .state_home = variable("XDG_STATE_HOME"),
         .home = variable("HOME"),
         .no_colour = !variable("NO_COLOR").empty(),
-        .dumb_terminal = variable("TERM") == "dumb"};
+        .dumb_terminal = variable("TERM") == "dumb",
+        .aws_variables = aws_variables()};
     return walrus::client::run_command_line(argc, argv, environment);
 }

@@ -18,7 +18,8 @@ walrus_room(cluster_member
           shards/frame_router.cc shards/shard_map.cc disks/replica_mover.cc
           disks/replica_placement.cc disks/shard_stores.cc disks/store_host.cc disks/store_layout.cc
           joining/voter_changes.cc operations/decommissioner.cc operations/evacuation.cc
-          operations/removal_checks.cc operations/unclean_sealer.cc
+          operations/power_failure_notice.cc operations/removal_checks.cc operations/seal_preview.cc
+          operations/unclean_sealer.cc
           operations/lost_replicas.cc
           disks/reserve_file.cc disks/space_monitor.cc joining/seed_discovery.cc
           joining/seed_registry.cc

@@ -137,6 +137,10 @@ struct Operation {
     std::string topic = {};                        // As the metadata names it.
     std::string reason = {};                       // Of an unclean seal; recorded.
     std::optional<std::uint64_t> rate_bytes = {};  // Overrides the rate for one scrub pass.
+    // The brokers that an unclean seal gives up.  By default, they are the brokers that the
+    // partition's last segment waits for.
+    std::optional<std::vector<cluster::NodeId>> brokers = {};
+    bool is_preview = false;  // The unclean seal only returns an encoded SealPreview.
 };
 using OperationCallback = std::function<void(Result<std::string>)>;
 

@@ -5,6 +5,8 @@
 namespace walrus::member {
 
 constexpr std::uint8_t kOperationVersion = 1;
+// A controller that cannot limit an unclean seal to the named brokers rejects this version.
+constexpr std::uint8_t kUncleanSealVersion = 2;
 
 struct OperationAnswer {
     std::uint8_t code = 0;  // 0: done; else one more than the Errc.
@@ -18,6 +20,7 @@ template <class Io>
 void fields(Io& io, wire::Like<Io, OperationQuestion>& v) {
     io(v.operation.kind, v.operation.node, v.operation.topic, v.operation.reason, v.timeout_ms);
     if (v.operation.kind == OperationKind::kStartScrub) io(v.operation.rate_bytes);
+    if (io.version() >= kUncleanSealVersion) io(v.operation.brokers, v.operation.is_preview);
 }
 template <class Io>
 void fields(Io& io, wire::Like<Io, OperationAnswer>& v) {
@@ -25,11 +28,15 @@ void fields(Io& io, wire::Like<Io, OperationAnswer>& v) {
 }
 
 std::string encode(const Operation& operation, std::uint64_t timeout_ms) {
-    return wire::encode(kOperationVersion, OperationQuestion{operation, timeout_ms});
+    const bool is_seal = operation.kind == OperationKind::kUncleanSeal;
+    return wire::encode(is_seal ? kUncleanSealVersion : kOperationVersion,
+                        OperationQuestion{operation, timeout_ms});
 }
 
 Result<OperationQuestion> decode_operation(std::string_view bytes) {
-    return decode_spoken<OperationQuestion>(kOperationVersion, bytes, "operators");
+    const bool is_seal = bytes.starts_with(static_cast<char>(kUncleanSealVersion));
+    return decode_spoken<OperationQuestion>(is_seal ? kUncleanSealVersion : kOperationVersion,
+                                            bytes, "operators");
 }
 
 std::string encode_operation_answer(const Result<std::string>& answer) {

@@ -151,6 +151,14 @@ void Operators::answered(const std::shared_ptr<Asked>& asked, Result<std::string
         asked->sent_to = cluster::kNobody;  // To another one, at the next tick.
         return;
     }
+    if (!answer && answer.error().code == Errc::kUnsupported &&
+        asked->operation.kind == OperationKind::kUncleanSeal)
+        answer = Error{Errc::kInvalidArgument,
+                       fmt::format("cannot seal partition {}: the controller, broker {}, runs an "
+                                   "earlier release that discards the records of all brokers that "
+                                   "are down; run `walrus-cli cluster transfer --controller --to "
+                                   "ID` with an upgraded broker first",
+                                   asked->operation.topic, asked->sent_to)};
     std::exchange(asked->done, nullptr)(std::move(answer));
 }
 
@@ -175,6 +183,7 @@ void Operators::tick() {
 
     if (ticks_ % kStepTicks == 0) {
         decommissioner_.step();
+        power_failure_notice_.tick();
         const auto running = running_;
         for (const RunningPtr& each : running) {
             if (!each->result) each->result = step(each);
@@ -337,18 +346,23 @@ Operators::Step Operators::repair() {
 }
 
 Operators::Step Operators::unclean_seal(const RunningPtr& running) {
-    if (auto& sealer = running->sealer) return sealer->step();
     const Operation& operation = running->operation;
+    if (auto& sealer = running->sealer)
+        return operation.is_preview ? sealer->preview() : sealer->step();
     const cluster::Topic* topic = find_topic(parts_.state, operation.topic);
     if (topic == nullptr) {
         return Error{Errc::kNotFound, "there is no topic " + operation.topic};
     }
-    if (operation.reason.empty() || operation.reason.size() > cluster::kMaxReasonBytes) {
+    if ((operation.reason.empty() && !operation.is_preview) ||
+        operation.reason.size() > cluster::kMaxReasonBytes) {
         return Error{Errc::kInvalidArgument,
                      "an unclean seal needs a short reason, which is "
                      "recorded with the loss"};
     }
-    return running->sealer.emplace(parts_, *topic, operation.reason).step();
+    for (const NodeId id : operation.brokers.value_or(std::vector<NodeId>()))
+        if (parts_.state.node(id) == nullptr) return need_node(id);
+    running->sealer.emplace(parts_, *topic, operation.reason, operation.brokers);
+    return unclean_seal(running);
 }
 
 }  // namespace walrus::member

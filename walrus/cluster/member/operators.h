@@ -6,6 +6,7 @@
 //
 //   question   version u8 (1) | kind u8 | node u64 | topic str | reason str | timeout_ms u64
 //              | kStartScrub only: optional rate u64
+//              kUncleanSeal has version 2, and adds: optional list of broker u64 | preview u8
 //   answer     version u8 (1) | 0: done, or 1 + Errc, u8 | text str
 #pragma once
 
@@ -20,6 +21,7 @@
 
 #include "walrus/cluster/member/calls.h"
 #include "walrus/cluster/member/operations/decommissioner.h"
+#include "walrus/cluster/member/operations/power_failure_notice.h"
 #include "walrus/cluster/member/operations/unclean_sealer.h"
 #include "walrus/cluster/member/raft_host.h"
 #include "walrus/cluster/member/scrub/scrubber.h"
@@ -101,6 +103,7 @@ private:
     const OperationContext parts_;
     Scrubber& scrubber_;
     Decommissioner decommissioner_{parts_};
+    PowerFailureNotice power_failure_notice_{parts_};
     std::uint64_t ticks_ = 0;
     std::vector<std::shared_ptr<Asked>> asked_;
     std::vector<RunningPtr> running_;

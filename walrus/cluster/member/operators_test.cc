@@ -147,7 +147,8 @@ TEST_F(OperatorsTest, WhatOnlyADeadNodeHasIsGivenUpByWordOnly) {
         "invalid_argument: segment 1 of partition t is waiting for offline replicas, so broker " +
             std::to_string(dead) +
             " cannot give up its replica; start the brokers that are down, or accept the data loss "
-            "with `walrus-cli cluster unclean-seal t --partition 0 --reason TEXT`");
+            "with `walrus-cli cluster unclean-seal t --partition 0 --broker " +
+            std::to_string(dead) + " --reason TEXT`");
     const auto sealed =
         operate(at, {.kind = Kind::kUncleanSeal, .topic = "t", .reason = "disk is gone"}, 30'000);
     ASSERT_TRUE(sealed) << sealed.error().to_string();
@@ -216,10 +217,14 @@ TEST_F(OperatorsTest, WithoutAControllerNothingIsBegun) {
 TEST(OperationCodec, KeepsEveryFieldAndRefusesTheRest) {
     const Operation operation{
         .kind = Kind::kUncleanSeal, .node = 0x0102, .topic = "t", .reason = "r"};
-    const std::string bytes = encode(operation, 7);
-    EXPECT_EQ(bytes, std::string("\x01\x06\x02\x01\0\0\0\0\0\0\x01\0\0\0t\x01\0\0\0r\x07\0\0\0\0\0"
-                                 "\0\0",
-                                 28));
+    const std::string bytes("\x01\x06\x02\x01\0\0\0\0\0\0\x01\0\0\0t\x01\0\0\0r\x07\0\0\0\0\0\0\0",
+                            28);
+    Operation named = operation;
+    named.brokers = {{4}};
+    named.is_preview = true;
+    EXPECT_EQ(encode(named, 7),
+              "\x02" + bytes.substr(1) + std::string("\x01\x01\0\0\0\x04\0\0\0\0\0\0\0\x01", 14));
+    EXPECT_EQ(decode_operation(encode(named, 7))->operation.brokers, named.brokers);
     const auto decoded = decode_operation(bytes);
     ASSERT_TRUE(decoded);
     EXPECT_EQ(decoded->operation.kind, operation.kind);

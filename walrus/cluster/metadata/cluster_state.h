@@ -83,6 +83,9 @@ std::optional<std::string> fault_of(const ClusterData& data);
 // Takes the offsets from `from` on out of the partition's remote log, except for remote history.
 // `index` is that of the command that does so.
 void forget_extents(ClusterData& data, TopicId topic, Offset from, Index index);
+// Makes the unstable extents readable that have the lost offsets [from, to), by aborting the
+// transactions that are open in them.  It does nothing if those transactions are unknown.
+void keep_uploaded_records(ClusterData& data, TopicId topic, Offset from, Offset to, Index index);
 
 struct StateUpdate;
 

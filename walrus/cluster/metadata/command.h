@@ -328,6 +328,8 @@ struct RemoteAppend {
     SegmentNumber last_segment = 0;
     TopicId compaction_output = 0;
     std::vector<Extent> extents = {};
+    // The value of this field in the RemoteLog after the append.  It needs cluster version 9.
+    std::optional<records::TransactionLedger> unstable_transactions = {};
 
     bool operator==(const RemoteAppend&) const = default;
 };

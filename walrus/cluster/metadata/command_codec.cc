@@ -15,6 +15,13 @@ bool has_config_version(const CommandBody& body) {
            });
 }
 
+bool has_unstable_transactions(const CommandBody& body) {
+    const auto* const commit = std::get_if<CommitObject>(&body);
+    return commit != nullptr && std::ranges::any_of(commit->appends, [](const RemoteAppend& each) {
+               return each.unstable_transactions.has_value();
+           });
+}
+
 bool needs_backup_version(const CommandBody& body) {
     if (const auto* set = std::get_if<SetCompacted>(&body))
         return set->is_copy || set->compacted.uncompacted_from;
@@ -54,7 +61,8 @@ bool has_read_condition(const CommandBody& body) {
 }  // namespace
 
 std::string encode(const Command& command) {
-    if (has_extent_checksums(command.body) || has_read_condition(command.body))
+    if (has_extent_checksums(command.body) || has_read_condition(command.body) ||
+        has_unstable_transactions(command.body))
         return wire::encode(kCommandVersion9, command);
     if (needs_backup_version(command.body)) return wire::encode(kBackupCommandVersion, command);
     return wire::encode(

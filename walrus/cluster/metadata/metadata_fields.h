@@ -10,6 +10,10 @@ template <class Io>
 void fields(Io& io, wire::Like<Io, AbortedRange>& v) {
     io(v.producer, v.first, v.marker);
 }
+template <class Io>
+void fields(Io& io, wire::Like<Io, TransactionLedger>& v) {
+    io(v.open, v.aborted, v.known_from);
+}
 
 }  // namespace walrus::records
 
@@ -103,6 +107,7 @@ void fields(Io& io, Like<Io, Extent>& v) {
 template <class Io>
 void fields(Io& io, Like<Io, RemoteLog>& v) {
     io(v.extents, v.compaction_output, v.compacted_end, v.aborted);
+    if (io.version() >= 9) io(v.unstable_transactions);
 }
 template <class Io>
 void fields(Io& io, Like<Io, StoredObject>& v) {
@@ -248,6 +253,7 @@ void fields(Io& io, Like<Io, ReserveObject>& v) {
 template <class Io>
 void fields(Io& io, Like<Io, RemoteAppend>& v) {
     io(v.topic, v.last_segment, v.compaction_output, v.extents);
+    if (io.version() >= 9) io(v.unstable_transactions);
 }
 template <class Io>
 void fields(Io& io, Like<Io, ExtentMove>& v) {

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -41,7 +42,7 @@ struct Extent {
     std::uint64_t latest_ms = 0;     // The latest timestamp of its batches, in two's complement.
     std::uint64_t uploaded_ms = 0;
     // The extent lay below the last stable offset, so its index lists all aborted transactions.
-    // Only a restore reads other extents, and it takes the aborted ones from its checkpoint.
+    // Other extents are read only after RemoteLog::aborted has received their transactions.
     bool is_stable = true;
     // The partition id in the extent's index, if the extent was restored into another partition.
     TopicId origin = 0;
@@ -58,8 +59,12 @@ struct RemoteLog {
     SnapshotMap<std::uint64_t, Extent> extents = {};
     TopicId compaction_output = 0;  // The one that the partition had at the last upload.
     Offset compacted_end = {};      // Records up to here may have replaced missing earlier ones.
-    // Restores have found these transactions aborted, or have aborted them.
+    // Restores, recoveries and unclean seals have found these transactions aborted, or have aborted
+    // them.  They are sorted by their markers.
     std::vector<records::AbortedRange> aborted = {};
+    // The aborted and the open transactions of the unstable extents, if they are known.  It needs
+    // cluster version 9.
+    std::optional<records::TransactionLedger> unstable_transactions = {};
 
     Offset end() const { return extents.rbegin()->second.end; }
     // Returns the end of the stable extents, or the base of the log if there are none.

@@ -170,8 +170,8 @@ const SealCoordinator* Controller::coordinator(const SegmentKey& key) const {
     return failovers_ ? failovers_->coordinator(key) : nullptr;
 }
 
-std::map<SegmentKey, SealCoordinator::Found> Controller::stuck() const {
-    return failovers_ ? failovers_->stuck() : std::map<SegmentKey, SealCoordinator::Found>();
+StuckSeals Controller::stuck() const {
+    return failovers_ ? failovers_->stuck() : StuckSeals();
 }
 
 }  // namespace walrus::cluster

@@ -30,7 +30,8 @@ struct ControllerOptions {
     // or a fiftieth of all partitions if that is more.
     std::uint32_t balance_ticks = 600;
     std::uint32_t balance_moves = 16;
-    // So long copies are waited for when those that answer may have lost their ends.
+    // After a power failure, a topic with unclean.leader.election.enable waits so long for
+    // replicas.
     std::uint32_t loss_ticks = 1200;
     std::size_t failover_window = 256;  // Partitions that fail over at a time.
     CoordinatorOptions coordinator = {};
@@ -71,7 +72,7 @@ public:
     const SealCoordinator* coordinator(const SegmentKey& key) const;
 
     // Segments that cannot be sealed without an operator, for the alarm; and what could be kept.
-    std::map<SegmentKey, SealCoordinator::Found> stuck() const;
+    StuckSeals stuck() const;
 
 private:
     bool due(std::uint64_t every) const { return ticks_ % every == 0; }

@@ -34,7 +34,12 @@ void SegmentNode::load_producers(Reign& reign, const Topic& topic) {
          std::ranges::none_of(source->replicas, is_live)) &&
         std::any_of(topic.segments.upper_bound(source->number), topic.segments.end(),
                     [](const auto& later) { return later.second.lost_records > 0; });
-    if (is_gone) return begin_reign(reign, {});
+    if (is_gone) {
+        // The earlier segments may return, and readers must then search them for aborts.
+        ProducerTable table;
+        table.forget_aborts_before(topic.segment(reign.key.segment)->base);
+        return begin_reign(reign, std::move(table));
+    }
     // The requests back off, so none is spent on a broker that is down while another one is up.
     const ReplicaId* holder = nullptr;
     for (std::size_t left = source->replicas.size() + 1; left > 0; --left) {

@@ -512,7 +512,7 @@ TEST(SegmentNode, TooFewRepliesLeaveTheSegmentSealingAndWhatIsReadableStaysReada
     EXPECT_EQ(nodes.node(1).readable_length({topic, 1}), 1u);
     const auto stuck = nodes.node(1).controller().stuck();
     ASSERT_EQ(stuck.size(), 1u);
-    EXPECT_EQ(stuck.begin()->second.content.length, 1u) << "what an operator could keep";
+    EXPECT_EQ(stuck.begin()->second.kept.content.length, 1u) << "what an operator could keep";
     nodes.start(3);
     nodes.run(60);
     EXPECT_EQ(nodes.last(topic).number, 2u);

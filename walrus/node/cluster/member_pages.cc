@@ -301,10 +301,11 @@ void MemberAdmin::operate(const OperationRequest& request, JsonCallback done) {
     const auto operation = parse_operation(request);
     if (!operation) return done(operation.error());
     member_.operate(*operation, kPatienceMs,
-                    [done = std::move(done), is_scrub = request.verb.starts_with("scrub")](
-                        const Result<std::string>& answer) {
+                    [done = std::move(done), is_scrub = request.verb.starts_with("scrub"),
+                     is_preview = operation->is_preview](const Result<std::string>& answer) {
                         if (!answer) return done(answer.error());
                         if (is_scrub) return done(scrub_document(*answer));
+                        if (is_preview) return done(seal_preview_document(*answer));
                         done(json_document(Json{{"message", *answer}}));
                     });
 }

@@ -2,11 +2,16 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <array>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "walrus/base/text.h"
 #include "walrus/broker/topics/topic_names.h"
+#include "walrus/cluster/member/operations/seal_preview.h"
+#include "walrus/node/admin/admin_json.h"
 
 namespace walrus::node {
 namespace {
@@ -48,6 +53,29 @@ Result<member::Operation> parse_transfer(const OperationRequest& request, Operat
     return member::Operation{.kind = kind, .node = *to};
 }
 
+Result<member::Operation> parse_unclean_seal(const OperationRequest& request,
+                                             const std::string& partition) {
+    member::Operation operation{.kind = OperationKind::kUncleanSeal,
+                                .topic = partition,
+                                .reason = request.reason,
+                                .is_preview = request.verb != "unclean-seal"};
+    const auto list = request.parameters.find("brokers");
+    if (list == request.parameters.end()) return operation;
+    std::set<cluster::NodeId> brokers;
+    for (std::string_view rest = list->second; !rest.empty();) {
+        const std::string_view word = rest.substr(0, rest.find(','));
+        rest.remove_prefix(std::min(rest.size(), word.size() + 1));
+        const auto id = parse_number<cluster::NodeId>(word);
+        if (!id)
+            return wrong(fmt::format(
+                "query parameter brokers must list broker IDs, such as 4,5, but it has '{}'",
+                word));
+        brokers.insert(*id);
+    }
+    operation.brokers.emplace(brokers.begin(), brokers.end());
+    return operation;
+}
+
 Result<member::Operation> parse_topic_operation(const OperationRequest& request) {
     const auto partition =
         parse_number<std::int32_t>(request.partition.empty() ? "0" : request.partition);
@@ -59,9 +87,8 @@ Result<member::Operation> parse_topic_operation(const OperationRequest& request)
         if (operation) operation->topic = topic;
         return operation;
     }
-    if (request.verb == "unclean-seal")
-        return member::Operation{
-            .kind = OperationKind::kUncleanSeal, .topic = topic, .reason = request.reason};
+    if (request.verb == "unclean-seal" || request.verb == "unclean-seal-preview")
+        return parse_unclean_seal(request, topic);
     return wrong(fmt::format("unknown partition operation '{}'; use transfer or unclean-seal",
                              request.verb));
 }
@@ -74,6 +101,25 @@ Result<member::Operation> parse_operation(const OperationRequest& request) {
     if (request.verb == "transfer")
         return parse_transfer(request, OperationKind::kTransferController);
     return member::Operation{.kind = OperationKind::kRepair};
+}
+
+Result<std::string> seal_preview_document(std::string_view encoded) {
+    constexpr std::array kOutcomeNames = {"lost", "lost_if_written", "in_object_store",
+                                          "untouched"};
+    const Result<member::SealPreview> preview = member::decode_seal_preview(encoded);
+    if (!preview) return preview.error();
+    auto ranges = nlohmann::ordered_json::array();
+    for (const member::PreviewRange& range : preview->ranges)
+        ranges.push_back({{"first_segment", range.first_segment},
+                          {"last_segment", range.last_segment},
+                          {"compacted", range.is_compacted},
+                          {"start_offset", range.first.value},
+                          {"end_offset", range.end.value},
+                          {"brokers", range.brokers},
+                          {"outcome", kOutcomeNames.at(static_cast<std::size_t>(range.outcome))}});
+    return json_document({{"brokers", preview->brokers},
+                          {"ranges", std::move(ranges)},
+                          {"omitted_ranges", preview->omitted_ranges}});
 }
 
 }  // namespace walrus::node

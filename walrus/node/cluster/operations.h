@@ -11,4 +11,7 @@ namespace walrus::node {
 // it looks like.
 Result<member::Operation> parse_operation(const OperationRequest& request);
 
+// Converts an encoded member::SealPreview to JSON.
+Result<std::string> seal_preview_document(std::string_view encoded);
+
 }  // namespace walrus::node

@@ -266,6 +266,10 @@ class GivingUp(ClusterCase):
         self.cli("--yes", "cluster", "unclean-seal", "safe", "--reason", "why", at=self.other,
                  code=2)
         self.assertIn("needs no unclean seal", self.last_error)
+        preview = self.json(*words[:3], "--dry-run", at=self.other)
+        self.assertEqual(preview["brokers"], [self.holder])
+        self.assertEqual([(each["brokers"], each["start_offset"], each["outcome"])
+                          for each in preview["ranges"]], [([self.holder], 0, "lost_if_written")])
         self.assertEqual([s["state"] for s in self.segments("single")], ["sealing"])
 
         message = self.json("--yes", *words, at=self.other)["message"]

@@ -2,10 +2,13 @@
 """Restores of a cluster from its checkpoints in a real MinIO."""
 
 import itertools
+import os
 import struct
 import unittest
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 from threading import Event
+from unittest import mock
 
 from confluent_kafka import Producer, TopicPartition  # type: ignore
 
@@ -209,17 +212,14 @@ class Restore(BucketCase):
         producer.produce("t", "uncommitted")
         self.assertEqual(producer.flush(PATIENCE_S), 0)
         self.fill(1, "t", range(251, 252))
-        earlier = self.checkpoint(1)
+        self.checkpoint(1)
         survivor = self.kill_leader("t")
         seal = ("--yes", "cluster", "unclean-seal", "t", "--reason=lost")
         report = until("the unclean seal",
                        lambda: (done := self.try_cli(survivor, *seal)).returncode == 0 and done)
-        self.assertRegex(report.stdout, "to 249 are kept in the object store|as they were uploaded")
-        self.assertRegex(report.stdout, "topics restore t --as NEW|already complete")
-        self.cli(survivor, "topics", "restore", "t", "--as=rest", f"--checkpoint={earlier}")
-        self.assertEqual([offset for offset, _, _ in read(self.nodes[survivor].kafka, "rest")],
+        self.assertRegex(report.stdout, "to 251 are kept in the object store|as they were uploaded")
+        self.assertEqual([offset for offset, _, _ in read(self.nodes[survivor].kafka, "t")],
                          [*range(250), 251])
-        self.assert_holds(survivor, "t", range(250))
         self.checkpoint(survivor)
 
     def test_a_recovery_keeps_the_records_that_only_the_bucket_has(self) -> None:
@@ -233,8 +233,10 @@ class Restore(BucketCase):
         survivor = self.kill_leader("t")
         for node in self.nodes.values():
             node.kill()
-        report = self.cli(survivor, "--yes", "cluster", "recover", f"--data-dir={self.data_dir}",
-                          f"--node-id={survivor}")
+        recover = ("cluster", "recover", f"--data-dir={self.data_dir}", f"--node-id={survivor}")
+        self.assertRegex(self.cli(survivor, *recover, "--dry-run"), r"249 +unknown: cannot read")
+        with mock.patch.dict(os.environ, KEYS):
+            report = self.cli(survivor, "--yes", *recover)
         self.assertRegex(report, r"249 +kept: only in the object store")
         self.nodes[survivor].start()
         self.checkpoint(survivor)
@@ -249,6 +251,36 @@ class Restore(BucketCase):
         self.assert_holds(survivor, "t", range(250))
         self.broker(7, RESTORE, "--object-store-read-only", first=7)
         self.assert_holds(7, "t", range(250))
+
+    def test_a_recovery_reads_the_objects_and_aborts_an_open_transaction(self) -> None:
+        for number in (1, 2, 3):
+            self.broker(number, "--monitor-check-ms=500")
+        self.create(1, "t", {"walrus.replication.factor": "1", "walrus.leader.rotation": "off"})
+        producer = Producer({"bootstrap.servers": self.nodes[1].kafka, "transactional.id": "open",
+                             "log_level": 0})
+        producer.init_transactions(PATIENCE_S)
+        producer.begin_transaction()
+        producer.produce("t", "uncommitted")
+        self.assertEqual(producer.flush(PATIENCE_S), 0)
+        self.fill(1, "t", range(1, 10))
+        for number in (1, 2, 3):  # Afterwards, each broker knows the extents.
+            self.checkpoint(number)
+        survivor = self.kill_leader("t")
+        for node in self.nodes.values():
+            node.kill()
+        recover = ("cluster", "recover", f"--data-dir={self.data_dir}", f"--node-id={survivor}")
+        # This copy of the bucket has the claim, but no objects.
+        copy = Path(self.data_dir) / "copy"
+        (copy / "generations").mkdir(parents=True)
+        (copy / "generations" / "00001").touch()
+        self.assertRegex(self.cli(survivor, *recover, "--dry-run", f"--object-store=file://{copy}"),
+                         r"0 +9 +lost: object is missing or corrupt")
+        with mock.patch.dict(os.environ, KEYS):
+            report = self.cli(survivor, "--yes", *recover)
+        self.assertRegex(report, r"0 +9 +kept: only in the object store")
+        self.nodes[survivor].start()
+        self.assertEqual([offset for offset, _, _ in read(self.nodes[survivor].kafka, "t")],
+                         [*range(1, 10)])
 
     def test_an_empty_bucket_is_not_restored(self) -> None:
         done = run_walrusd(f"--data-dir={self.data_dir}", *ANY_PORTS, *self.bucket.flags, RESTORE,

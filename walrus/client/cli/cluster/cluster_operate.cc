@@ -1,4 +1,4 @@
-// add, remove, drain, undrain, transfer, repair, unclean-seal: asked of any node by its admin port,
+// add, remove, drain, undrain, transfer, repair: asked of any node by its admin port,
 // which has them carried out where they can be.
 #include "walrus/client/cli/cluster/cluster_operate.h"
 
@@ -16,6 +16,7 @@
 #include "walrus/base/clock.h"
 #include "walrus/client/cli/admin_http.h"
 #include "walrus/client/cli/cluster/balance.h"
+#include "walrus/client/cli/cluster/unclean_seal.h"
 #include "walrus/client/cli/print.h"
 
 namespace walrus::client {
@@ -27,25 +28,16 @@ struct OperateArguments {
     std::uint32_t partition = 0;
     bool controller = false;
     bool wait = false;
-    std::string reason;
 };
 
 std::uint64_t now_ms() {
     return system_clock().monotonic_ns() / 1'000'000;
 }
 
-// Operations are safe to repeat, so what is not done in the server's time is asked for again, as
-// long as the user waits.
 Result<std::string> post(const Context& context, const std::string& path) {
-    const std::uint64_t deadline_ms = now_ms() + context.timeout_ms;
-    for (;;) {
-        const auto answer = context.post(path);
-        if (!answer) return answer.error();
-        if (answer->status == 200)
-            return field_text(Json::parse(answer->body, nullptr, false), "message");
-        Error error = response_error(*answer);
-        if (error.code != Errc::kTimeout || now_ms() >= deadline_ms) return error;
-    }
+    const Result<Json> response = post_operation(context, path);
+    if (!response) return response.error();
+    return field_text(*response, "message");
 }
 
 ExitCode operate(const Context& context, const std::string& path) {
@@ -95,15 +87,6 @@ ExitCode transfer(const Context& context, const OperateArguments& arguments) {
 
 ExitCode repair(const Context& context, const OperateArguments&) {
     return operate(context, "/v1/repair");
-}
-
-ExitCode unclean_seal(const Context& context, const OperateArguments& arguments) {
-    if (!context.confirmed(fmt::format("Permanently discard the records of topic {} that may exist "
-                                       "only on unreachable brokers?",
-                                       arguments.topic)))
-        return ExitCode::kUsage;
-    return operate(
-        context, topic_path(arguments, "unclean-seal", "&reason=" + url_encoded(arguments.reason)));
 }
 
 // "nodes" or "segments", as the cluster knows them.
@@ -255,6 +238,17 @@ ExitCode add(const Context& context, const OperateArguments& arguments) {
 
 }  // namespace
 
+Result<Json> post_operation(const Context& context, const std::string& path) {
+    const std::uint64_t deadline_ms = now_ms() + context.timeout_ms;
+    for (;;) {
+        const auto answer = context.post(path);
+        if (!answer) return answer.error();
+        if (answer->status == 200) return Json::parse(answer->body, nullptr, false);
+        Error error = response_error(*answer);
+        if (error.code != Errc::kTimeout || now_ms() >= deadline_ms) return error;
+    }
+}
+
 void add_cluster_operations(CLI::App& noun, Context& context) {
     const auto arguments = std::make_shared<OperateArguments>();
     using Work = ExitCode (*)(const Context&, const OperateArguments&);
@@ -297,15 +291,7 @@ void add_cluster_operations(CLI::App& noun, Context& context) {
     verb("balance", "Spread partition leadership evenly over the live brokers", "cluster balance",
          balance);
     verb("repair", "Start re-replicating under-replicated segments now", "cluster repair", repair);
-    app =
-        verb("unclean-seal",
-             "Bring an offline partition back by discarding records on unreachable brokers",
-             "--yes cluster unclean-seal logs --reason \"disk of broker 2 failed\"", unclean_seal);
-    app->add_option("topic", arguments->topic, "Topic of the offline partition")->required();
-    app->add_option("--partition", arguments->partition, "Partition number (default: 0)");
-    app->add_option("--reason", arguments->reason,
-                    "Explanation that is recorded with the data loss")
-        ->required();
+    add_cluster_unclean_seal(noun, context);
 }
 
 }  // namespace walrus::client

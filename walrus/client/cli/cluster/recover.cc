@@ -26,6 +26,7 @@ struct RecoverArguments {
     std::vector<std::string> inventories;
     std::string export_file;
     bool is_dry_run = false;
+    recovery::BucketAccess bucket;
 };
 
 std::string broker_directory(const std::string& data_dir, std::uint64_t id) {
@@ -112,37 +113,51 @@ Json recovery_json(const recovery::Report& report) {
             {"kept_bytes", report.kept_bytes},
             {"losses", ranges_json(report.losses)},
             {"in_object_store", ranges_json(report.in_object_store)},
+            {"damaged_in_object_store", ranges_json(report.damaged)},
+            {"unverified_in_object_store", ranges_json(report.unverified)},
+            {"object_store_error", report.object_store_error},
             {"has_losses_in_checkpoints", report.has_losses_in_checkpoints},
             {"lowered_min_insync_partitions", report.lowered_min_in_sync},
             {"cleared_assignments", report.cleared_assignments},
             {"aborted_transactions", report.aborted_transactions}};
 }
 
+void print_recovery_ranges(const Context& context, const recovery::Report& report) {
+    if (report.losses.empty() && report.in_object_store.empty() && report.damaged.empty() &&
+        report.unverified.empty())
+        return;
+    Table table({"TOPIC", "PARTITION>", "FIRST OFFSET>", "LAST OFFSET>", "RECORDS"});
+    const auto add = [&](const recovery::LostRange& range, const char* outcome) {
+        table.add({range.topic, std::to_string(range.partition), std::to_string(range.begin),
+                   std::to_string(range.end - 1), outcome});
+    };
+    for (const auto& range : report.in_object_store) add(range, "kept: only in the object store");
+    for (const auto& range : report.unverified) add(range, "unknown: cannot read the object store");
+    for (const auto& range : report.damaged) add(range, "lost: object is missing or corrupt");
+    for (const auto& range : report.losses)
+        add(range,
+            range.is_certain ? "lost: no surviving replica" : "may be lost, if any were written");
+    table.print(context);
+    if (!report.unverified.empty())
+        print_line(
+            "Cannot read the object store: {}. To verify those records, repeat the command with "
+            "the broker's AWS_* variables and its --object-store options.",
+            report.object_store_error);
+    if (!report.damaged.empty())
+        print_line(
+            "If the survivors were down before the other brokers, the records of missing objects "
+            "may have moved to objects that only the latest checkpoint knows. To read them, run "
+            "`walrus-cli topics restore TOPIC --as NEW --checkpoint ID` after the recovery.");
+    if (report.has_losses_in_checkpoints)
+        print_line(
+            "The latest checkpoint has some of the lost records, which followed an open "
+            "transaction. To read them, run `walrus-cli topics restore TOPIC --as NEW "
+            "--checkpoint ID` after the recovery.");
+    print_line("");
+}
+
 void print_recovery_report(const Context& context, const recovery::Report& report) {
-    if (!report.losses.empty() || !report.in_object_store.empty()) {
-        Table table({"TOPIC", "PARTITION>", "FIRST OFFSET>", "LAST OFFSET>", "RECORDS"});
-        for (const recovery::LostRange& range : report.in_object_store)
-            table.add({range.topic, std::to_string(range.partition), std::to_string(range.begin),
-                       std::to_string(range.end - 1), "kept: only in the object store"});
-        for (const recovery::LostRange& range : report.losses)
-            table.add({range.topic, std::to_string(range.partition), std::to_string(range.begin),
-                       std::to_string(range.end - 1),
-                       range.is_certain ? "lost: no surviving replica"
-                                        : "may be lost, if any were written"});
-        table.print(context);
-        if (!report.in_object_store.empty())
-            print_line(
-                "The objects were not read. If the survivors were down before the other brokers, "
-                "the records may have moved to objects that only the latest checkpoint knows. Run "
-                "`walrus-cli cluster checkpoint` after the recovery, and `walrus-cli topics "
-                "restore` for each topic that it reports as incomplete.");
-        if (report.has_losses_in_checkpoints)
-            print_line(
-                "The latest checkpoint has some of the lost records, which followed an open "
-                "transaction. To read them, run `walrus-cli topics restore TOPIC --as NEW "
-                "--checkpoint ID` after the recovery.");
-        print_line("");
-    }
+    print_recovery_ranges(context, report);
     print_line("surviving brokers:     {}", fmt::join(report.survivors, ", "));
     print_line("brokers to remove:     {}", fmt::join(report.lost_brokers, ", "));
     print_line("partitions:            {}, with {} bytes of records kept", report.partitions,
@@ -203,8 +218,9 @@ ExitCode run_recovery(const Context& context, const RecoverArguments& arguments)
                    "Permanently remove brokers {} and give up all data that only they have?",
                    fmt::join(report.lost_brokers, ", ")));
     };
-    const auto outcome =
-        recovery::recover(env::posix_env(), {*brokers, arguments.inventories, confirm});
+    recovery::Request request{*brokers, arguments.inventories, confirm};
+    request.bucket.emplace(arguments.bucket).environment = context.aws_variables;
+    const auto outcome = recovery::recover(env::posix_env(), request);
     if (!outcome) return context.fail(outcome.error());
     json["changed"] = *outcome == recovery::Outcome::kRecovered;
     const bool is_declined = *outcome == recovery::Outcome::kDeclined;
@@ -222,6 +238,23 @@ ExitCode run_recovery(const Context& context, const RecoverArguments& arguments)
     else
         print_line("Recovered. Start every survivor, then add new brokers with --join.");
     return context.finish(is_declined && !arguments.is_dry_run ? ExitCode::kUsage : ExitCode::kOk);
+}
+
+void add_bucket_options(CLI::App& app, recovery::BucketAccess& bucket) {
+    app.add_option("--object-store", bucket.url,
+                   "Object store in which the records that no survivor has are verified (default: "
+                   "the cluster's). Credentials are found as by the broker")
+        ->type_name("URL");
+    app.add_option("--object-store-endpoint", bucket.endpoint,
+                   "The broker's object_store_endpoint (default: the cluster's)")
+        ->type_name("URL");
+    app.add_option("--object-store-region", bucket.region, "The broker's object_store_region")
+        ->type_name("REGION");
+    app.add_option("--object-store-ca", bucket.ca_file, "The broker's object_store_ca")
+        ->type_name("FILE");
+    app.add_option("--object-store-addressing", bucket.addressing,
+                   "The broker's object_store_addressing (default: auto)")
+        ->check(CLI::IsMember({"auto", "path", "virtual"}));
 }
 
 }  // namespace
@@ -252,6 +285,7 @@ void add_cluster_recover(CLI::App& cluster, Context& context) {
         ->type_name("FILE")
         ->excludes(dry_run)
         ->excludes(inventory);
+    add_bucket_options(*app, arguments->bucket);
     app->footer(
         "\nExamples:\n"
         "  walrus-cli cluster recover --data-dir /var/lib/walrus --dry-run\n"

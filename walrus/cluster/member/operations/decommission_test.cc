@@ -1,7 +1,12 @@
 // Decommissions and unclean seals under failures, interruptions and concurrent requests.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <array>
+
+#include "walrus/cluster/member/operations/seal_preview.h"
 #include "walrus/cluster/member/test_members.h"
 #include "walrus/cluster/metadata/removed_brokers.h"
 #include "walrus/testing/seed.h"
@@ -14,6 +19,7 @@ using cluster::NodeState;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::StartsWith;
+using Brokers = std::optional<std::vector<NodeId>>;
 
 // Brokers 1 to `size`, of which broker 1 is the first controller and broker 2 takes the requests.
 struct OperatedCluster : TestMembers {
@@ -67,8 +73,28 @@ struct OperatedCluster : TestMembers {
         return response;
     }
     Response remove(NodeId id) { return send({.kind = OperationKind::kRemove, .node = id}); }
-    Response seal() {
-        return send({.kind = OperationKind::kUncleanSeal, .topic = "t", .reason = "lost"});
+    Response seal(Brokers named = {}) {
+        return send({.kind = OperationKind::kUncleanSeal,
+                     .topic = "t",
+                     .reason = "lost",
+                     .brokers = std::move(named)});
+    }
+    // Returns "SEGMENTS BROKER OFFSETS OUTCOME" for each range.
+    std::vector<std::string> preview(Brokers named = {}) {
+        const std::string response = await(send({.kind = OperationKind::kUncleanSeal,
+                                                 .topic = "t",
+                                                 .brokers = std::move(named),
+                                                 .is_preview = true}));
+        const SealPreview preview = decode_seal_preview(response.substr(4)).value();
+        std::vector<std::string> lines;
+        lines.reserve(preview.ranges.size());
+        for (const PreviewRange& range : preview.ranges)
+            lines.push_back(fmt::format("{}-{} {} [{},{}) {}", range.first_segment,
+                                        range.last_segment, fmt::join(range.brokers, ","),
+                                        range.first.value, range.end.value,
+                                        std::array{"lost", "maybe", "uploaded", "untouched"}.at(
+                                            static_cast<std::size_t>(range.outcome))));
+        return lines;
     }
     std::string await(const Response& response) {
         EXPECT_TRUE(run_until([&] { return !response->empty(); }));
@@ -228,7 +254,10 @@ TEST(UncleanSealTest, SealedSegmentsWithoutAReplicaAreGivenUpByConcurrentRequest
     const cluster::TopicId id = brokers.fill({4, 5});
     brokers.lose({4, 5});
     EXPECT_THAT(brokers.await(brokers.remove(4)), HasSubstr("unclean-seal t --partition 0"));
-    for (const auto& response : {brokers.seal(), brokers.seal()})
+    EXPECT_THAT(brokers.await(brokers.seal()), HasSubstr("name the lost brokers"));
+    EXPECT_THAT(brokers.await(brokers.seal({{4}})), HasSubstr("names only some of them"));
+    EXPECT_EQ(brokers.state().topic(id)->last().state, cluster::SegmentState::kSealing);
+    for (const auto& response : {brokers.seal({{4, 5}}), brokers.seal({{4, 5}})})
         EXPECT_THAT(brokers.await(response), HasSubstr("offsets 0 to 1 are lost"));
     EXPECT_THAT(brokers.await(brokers.seal()), StartsWith("ok: the unclean seal is already"));
     EXPECT_THAT(brokers.await(brokers.remove(4)), StartsWith("ok"));
@@ -237,17 +266,67 @@ TEST(UncleanSealTest, SealedSegmentsWithoutAReplicaAreGivenUpByConcurrentRequest
     EXPECT_EQ(brokers.append(id, "after"), Offset{6});
 }
 
+TEST(UncleanSealTest, TheHistoryOfABrokerThatWasNotNamedSurvives) {
+    OperatedCluster brokers(5);
+    cluster::TopicConfig config = single_config();
+    config.limits.max_records = 10;
+    config.assigned = {4};
+    const cluster::TopicId id = brokers.create_topic(2, "t", config);
+    ASSERT_TRUE(brokers.append(id, "old"));
+    config.assigned = {};
+    ASSERT_TRUE(
+        brokers.propose(2, cluster::UpdateTopic{id, brokers.state().topic(id)->version, config}));
+    const Operation move{.kind = OperationKind::kTransferTopic, .node = 5, .topic = "t"};
+    ASSERT_THAT(brokers.await(brokers.send(move)), StartsWith("ok"));
+    ASSERT_TRUE(brokers.append(id, "new"));
+    brokers.lose({4, 5});
+
+    EXPECT_THAT(brokers.preview(), ElementsAre("1-1 4 [0,1) untouched", "2-2 5 [1,11) maybe"));
+    EXPECT_THAT(brokers.preview({{4}}), ElementsAre("1-1 4 [0,1) lost", "2-2 5 [1,11) untouched"));
+    EXPECT_THAT(brokers.await(brokers.seal({{9}})), HasSubstr("there is no broker 9"));
+    EXPECT_THAT(brokers.await(brokers.seal()), HasSubstr("0 to 0 of partition t were not given"));
+    EXPECT_THAT(brokers.await(brokers.seal()), HasSubstr("nothing was discarded"));
+    EXPECT_EQ(brokers.append(id, "after"), Offset{11});
+    ASSERT_TRUE(brokers.start(4));
+    ASSERT_TRUE(brokers.await_state(4, NodeState::kLive));
+    EXPECT_EQ(brokers.read(4, id, Offset{0}).value().front().data.text(), "old");
+}
+
+TEST(UncleanSealTest, ThePreviewMergesTheSegmentsOfTheSameBrokers) {
+    OperatedCluster brokers(3);
+    brokers.fill({3});
+    brokers.lose({3});
+    EXPECT_THAT(brokers.preview(), ElementsAre("1-2 3 [0,4) lost", "3-3 3 [4,6) maybe"));
+}
+
+TEST(UncleanSealTest, AnOperatorEndsTheWaitAfterAPowerFailure) {
+    OperatedCluster brokers(4);
+    cluster::TopicConfig config = triple_config();
+    config.durability = cluster::Durability::kProcess;
+    config.limits.max_records = 2;
+    config.assigned = {2, 3, 4};
+    const cluster::TopicId id = brokers.create_topic(2, "t", config);
+    for (int i = 0; i < 3; ++i) ASSERT_TRUE(brokers.append(id, "record"));
+    brokers.kill(4);
+    for (const NodeId each : {2U, 3U}) brokers.cut_power(each, testing::Unsynced::kDrop);
+    for (const NodeId each : {2U, 3U}) ASSERT_TRUE(brokers.start(each));
+    brokers.run_for(90'000);
+    EXPECT_THAT(brokers.preview(), ElementsAre("1-1 4 [0,2) lost", "2-2 4 [2,4) maybe"));
+    EXPECT_THAT(brokers.await(brokers.seal({{4}})), StartsWith("ok"));
+    EXPECT_EQ(brokers.append(id, "after"), Offset{4});
+}
+
 TEST(UncleanSealTest, RepeatingItCompletesItAfterACrashAtAnyStep) {
     for (std::uint64_t entries = 1;; ++entries) {
         SCOPED_TRACE(entries);
         OperatedCluster brokers(3);
         const cluster::TopicId id = brokers.fill({3});
         brokers.lose({3});
-        if (!brokers.interrupt_after(entries, brokers.seal())) {
+        if (!brokers.interrupt_after(entries, brokers.seal({{3}}))) {
             EXPECT_GT(entries, 3U);
             return;
         }
-        EXPECT_THAT(brokers.await(brokers.seal()), StartsWith("ok"));
+        EXPECT_THAT(brokers.await(brokers.seal({{3}})), StartsWith("ok"));
         EXPECT_THAT(brokers.await(brokers.remove(3)), StartsWith("ok"));
         EXPECT_EQ(brokers.append(id, "after"), Offset{6});
     }
@@ -259,7 +338,7 @@ TEST(UncleanSealTest, ItEndsAlthoughTheLongestReplicaIsLostAfterItsFence) {
     brokers.lose({5, 6});
     brokers.run_for(500);
     brokers.lose({7});
-    EXPECT_THAT(brokers.await(brokers.seal()), HasSubstr("offsets 4 to 5 are lost"));
+    EXPECT_THAT(brokers.await(brokers.seal({{5, 6, 7}})), HasSubstr("offsets 4 to 5 are lost"));
 }
 
 TEST(UncleanSealTest, TheMetadataKeepsASegmentWithALiveReplicaAndTheLogStart) {

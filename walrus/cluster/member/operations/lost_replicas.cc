@@ -13,6 +13,19 @@ bool has_no_live_replica(const cluster::ClusterState& state, const cluster::Segm
     return segment.length > 0 && cluster::live_replicas(state.data(), segment) == 0;
 }
 
+std::vector<cluster::NodeId> unavailable_brokers(const cluster::ClusterState& state,
+                                                 const cluster::Segment& segment) {
+    const bool has_complete =
+        !std::ranges::all_of(segment.replicas, &cluster::ReplicaId::is_incomplete);
+    std::vector<cluster::NodeId> brokers;
+    for (const cluster::ReplicaId& replica : segment.replicas)
+        if (!cluster::is_live_copy(state.data(), replica) &&
+            !(has_complete && replica.is_incomplete()))
+            brokers.push_back(replica.node);
+    std::ranges::sort(brokers);
+    return brokers;
+}
+
 bool is_only_in_bucket(const cluster::ClusterState& state, const cluster::Topic& topic,
                        const cluster::Segment& segment) {
     if (!has_no_live_replica(state, segment) ||

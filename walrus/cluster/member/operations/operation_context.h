@@ -3,7 +3,6 @@
 
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -17,8 +16,7 @@ namespace walrus::member {
 
 // The result of an operation, or nothing while the operation is in progress.
 using OperationStep = std::optional<Result<std::string>>;
-// The seals that make no progress, and the records that each could keep.
-using StuckSeals = std::map<cluster::SegmentKey, cluster::SealCoordinator::Found>;
+using cluster::StuckSeals;
 
 // One step of an operation checks this many partitions or segments, and proposes this many
 // commands.

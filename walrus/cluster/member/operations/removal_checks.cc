@@ -6,7 +6,8 @@
 #include <algorithm>
 #include <vector>
 
-#include "walrus/cluster/member/operations/unclean_sealer.h"
+#include "walrus/cluster/member/operations/lost_replicas.h"
+#include "walrus/cluster/member/operations/seal_preview.h"
 #include "walrus/cluster/metadata/output_status.h"
 #include "walrus/cluster/metadata/placement.h"
 #include "walrus/cluster/metadata/topics/damage_list.h"
@@ -23,13 +24,6 @@ Error removal_error(fmt::format_string<Arguments...> format, Arguments&&... argu
 // Partition 2 of "orders" is named "orders/2", and partition 0 is named "orders".
 std::string topic_name_of(const std::string& partition) {
     return partition.substr(0, partition.find('/'));
-}
-
-std::string unclean_seal_command(const std::string& partition) {
-    const std::size_t slash = partition.find('/');
-    return fmt::format("walrus-cli cluster unclean-seal {} --partition {} --reason TEXT",
-                       topic_name_of(partition),
-                       slash == std::string::npos ? "0" : partition.substr(slash + 1));
 }
 
 std::size_t other_running_brokers(const cluster::ClusterState& state, cluster::NodeId broker) {
@@ -110,7 +104,8 @@ Status check_replica_can_move(const cluster::ClusterState& state, cluster::NodeI
         return removal_error(
             "segment {} of partition {} is waiting for offline replicas, so broker {} cannot give "
             "up its replica; start the brokers that are down, or accept the {} with `{}`",
-            segment.number, partition, broker, loss, unclean_seal_command(partition));
+            segment.number, partition, broker, loss,
+            unclean_seal_command(partition, unavailable_brokers(state, segment)));
     if (has_no_live_replica(state, segment))
         return removal_error(
             "broker {} is down and has the last replica of {} of partition {}; start it so that "
@@ -118,7 +113,7 @@ Status check_replica_can_move(const cluster::ClusterState& state, cluster::NodeI
             broker,
             topic.is_companion() ? "the compacted records"
                                  : fmt::format("segment {}", segment.number),
-            partition, loss, unclean_seal_command(partition));
+            partition, loss, unclean_seal_command(partition, unavailable_brokers(state, segment)));
     // ChangeReplicas never leaves a segment with fewer live replicas than this.
     const std::size_t needed =
         std::min<std::size_t>({segment.ack_quorum, topic.config.ack_quorum,

@@ -17,15 +17,16 @@
 namespace walrus::member {
 namespace {
 
-// Returns the offset up to which reads can fall back to the object store.
+// Returns the offset up to which the object store can replace discarded replicas.
 Offset uploaded_end_of(const cluster::ClusterState& state, const cluster::Topic& partition) {
     const cluster::RemoteLog* const log = state.data().remote_log(partition.id);
     if (log == nullptr) return {};
+    const Offset end = log->unstable_transactions ? log->end() : log->stable_end();
     for (const auto& [base, extent] : log->extents)
-        if (extent.is_stable && !partition.is_remote(Offset{extent.end.value - 1}) &&
+        if (extent.base < end && !partition.is_remote(Offset{extent.end.value - 1}) &&
             cluster::is_listed_as_damaged(state.data(), partition.id, extent))
             return extent.base;
-    return log->stable_end();
+    return end;
 }
 
 // Describes discarded offsets.  Without `uploaded_end`, it is unknown which ones were uploaded.
@@ -46,7 +47,9 @@ std::string describe_offsets(Offset first, Offset end, std::optional<Offset> upl
 
 Offset unstable_end_of(const cluster::ClusterState& state, const cluster::Topic& partition) {
     const cluster::RemoteLog* const log = state.data().remote_log(partition.id);
-    return log == nullptr || log->stable_end() == log->end() ? Offset() : log->end();
+    return log == nullptr || log->unstable_transactions || log->stable_end() == log->end()
+               ? Offset()
+               : log->end();
 }
 
 // Adds the offsets that the segment has given up, if consumers could have read them.  `stored` is
@@ -97,6 +100,32 @@ std::vector<std::string> describe_losses(const cluster::Topic& partition,
     return losses;
 }
 
+// Adds the unavailable offsets of a segment that consumers could read.  `stored` is the partition
+// or its compaction output.  Without `uploaded_end`, the request leaves the segment alone.
+void add_to_preview(const cluster::Topic& partition, const cluster::Topic& stored,
+                    const cluster::Segment& segment, const cluster::StuckSeal& stuck,
+                    std::optional<Offset> uploaded_end, SealPreview& preview) {
+    const bool is_sealed = segment.state == cluster::SegmentState::kSealed;
+    const bool is_compacted = stored.is_companion();
+    if (is_compacted && !is_sealed) return;
+    const Offset base = (is_compacted ? partition.compacted.base : Offset()) + segment.base.value;
+    const Offset first = std::max({base + stuck.kept.content.length, partition.log_start_offset(),
+                                   is_compacted ? Offset() : partition.compacted.end});
+    const Offset end = base + (is_sealed ? segment.length : segment.max_records);
+    const auto add = [&](Offset from, Offset to, RangeOutcome outcome) {
+        preview.add(
+            {segment.number, segment.number, is_compacted, from, to, stuck.awaited, outcome});
+    };
+    if (!uploaded_end) return add(first, end, RangeOutcome::kUntouched);
+    add(first, std::min(*uploaded_end, end), RangeOutcome::kInObjectStore);
+    add(std::max(first, *uploaded_end), end,
+        is_sealed ? RangeOutcome::kLost : RangeOutcome::kLostIfWritten);
+}
+
+Error partition_deleted() {
+    return {Errc::kNotFound, "the topic was deleted during the unclean seal"};
+}
+
 }  // namespace
 
 cluster::UncleanSeal discard_last_segment(const cluster::Topic& output, std::uint64_t wall_ms) {
@@ -107,25 +136,117 @@ cluster::UncleanSeal discard_last_segment(const cluster::Topic& output, std::uin
 }
 
 UncleanSealer::UncleanSealer(const OperationContext& context, const cluster::Topic& partition,
-                             std::string reason)
+                             std::string reason,
+                             std::optional<std::vector<cluster::NodeId>> brokers)
     : context_(context),
       partition_(partition.id),
       reason_(std::move(reason)),
+      brokers_(std::move(brokers)),
       started_at_(context.state.applied_index()),
       uploaded_end_(uploaded_end_of(context.state, partition)),
       unstable_end_(unstable_end_of(context.state, partition)) {}
 
 OperationStep UncleanSealer::step() {
     const cluster::Topic* const partition = context_.state.topic(partition_);
-    if (partition == nullptr)
-        return Error{Errc::kNotFound, "the topic was deleted during the unclean seal"};
-    if (pending_.count() > 0) return {};
-    if (seal_last_segment(*partition) && discard_lost_segments(*partition) &&
-        seal_outputs(*partition))
-        return report(*partition);
+    if (partition == nullptr) return partition_deleted();
+    const std::optional<Status> prepared = prepare(*partition);
+    if (!prepared) return {};
+    if (!*prepared) return prepared->error();
+    if (discard_segments(*partition) && seal_outputs(*partition)) return report(*partition);
     was_needed_ |= pending_.count() > 0;
     return {};
 }
+
+OperationStep UncleanSealer::preview() {
+    const cluster::Topic* const partition = context_.state.topic(partition_);
+    if (partition == nullptr) return partition_deleted();
+    const std::optional<Status> prepared = prepare(*partition);
+    if (!prepared) return {};
+    if (!*prepared) return prepared->error();
+    return encode(make_preview(*partition));
+}
+
+// --- choosing what to discard ---
+
+std::optional<Status> UncleanSealer::prepare(const cluster::Topic& partition) {
+    if (pending_.count() > 0) return std::nullopt;
+    stuck_ = context_.stuck_seals();
+    if (is_sealing_cleanly(partition)) return std::nullopt;
+    const cluster::Segment& last = partition.last();
+    const cluster::StuckSeal stuck = last.state == cluster::SegmentState::kSealing
+                                         ? stuck_.at({partition.id, last.number})
+                                         : cluster::StuckSeal();
+    if (!std::ranges::all_of(stuck.kept.holders, [&](const cluster::ReplicaId& replica) {
+            return cluster::is_live_copy(context_.state.data(), replica);
+        })) {
+        // The longest replica was lost after it had responded, so the others are asked again.
+        pending_.propose(context_, cluster::BeginSeal{{partition.id, last.number}, last.epoch});
+        return std::nullopt;
+    }
+    if (!brokers_) return name_awaited_brokers(partition, stuck.awaited);
+    if (are_named(stuck.awaited) ||
+        std::ranges::find_first_of(stuck.awaited, *brokers_) == stuck.awaited.end())
+        return Status();
+    return Status(Error{
+        Errc::kInvalidArgument,
+        fmt::format("cannot seal partition {}: segment {} waits for brokers {}, and the request "
+                    "names only some of them; start the others, or give them all up with `{}`",
+                    partition.name, last.number, fmt::join(stuck.awaited, ", "),
+                    unclean_seal_command(partition.name, stuck.awaited))});
+}
+
+// Of several brokers, some may only be stopped.  Their sealed segments need not be discarded to
+// bring the partition back, so the operator has to name them.
+Status UncleanSealer::name_awaited_brokers(const cluster::Topic& partition,
+                                           const std::vector<cluster::NodeId>& awaited) {
+    brokers_ = awaited;
+    const auto is_history = [&](const PreviewRange& range) {
+        return range.outcome == RangeOutcome::kLost;
+    };
+    if (awaited.size() <= 1 || std::ranges::none_of(make_preview(partition).ranges, is_history))
+        return {};
+    return Error{
+        Errc::kInvalidArgument,
+        fmt::format("cannot seal partition {}: it waits for brokers {}, which also have the only "
+                    "replicas of sealed segments; start those that are only stopped, or name the "
+                    "lost brokers, as in `{}`",
+                    partition.name, fmt::join(awaited, ", "),
+                    unclean_seal_command(partition.name, awaited))};
+}
+
+std::optional<cluster::StuckSeal> UncleanSealer::unavailable(
+    const cluster::Topic& stored, const cluster::Segment& segment) const {
+    if (const auto found = stuck_.find({stored.id, segment.number}); found != stuck_.end())
+        return found->second;
+    if (!has_no_live_replica(context_.state, segment)) return std::nullopt;
+    return cluster::StuckSeal{.awaited = unavailable_brokers(context_.state, segment)};
+}
+
+bool UncleanSealer::are_named(const std::vector<cluster::NodeId>& brokers) const {
+    return std::ranges::all_of(brokers, [&](cluster::NodeId id) {
+        const cluster::Node* const broker = context_.state.node(id);
+        return std::ranges::count(*brokers_, id) > 0 || broker == nullptr ||
+               broker->state == cluster::NodeState::kRemoved;
+    });
+}
+
+SealPreview UncleanSealer::make_preview(const cluster::Topic& partition) const {
+    SealPreview preview{.brokers = *brokers_};
+    const Offset uploaded_end = uploaded_end_of(context_.state, partition);
+    for (const cluster::Topic* stored :
+         {context_.state.topic(partition.compacted.companion), &partition}) {
+        if (stored == nullptr) continue;
+        for (const auto& [number, segment] : stored->segments)
+            if (const auto stuck = unavailable(*stored, segment))
+                add_to_preview(
+                    partition, *stored, segment, *stuck,
+                    are_named(stuck->awaited) ? std::optional(uploaded_end) : std::nullopt,
+                    preview);
+    }
+    return preview;
+}
+
+// --- discarding ---
 
 void UncleanSealer::discard(cluster::UncleanSeal command) {
     auto record = [&state = context_.state, id = partition_, key = command.key,
@@ -146,42 +267,35 @@ bool UncleanSealer::is_about_to_seal(const cluster::Topic& topic) const {
     return leader != nullptr && (!leader->serves() || leader->boot != last.leader.boot);
 }
 
-bool UncleanSealer::seal_last_segment(const cluster::Topic& topic) {
+bool UncleanSealer::is_sealing_cleanly(const cluster::Topic& topic) const {
     const cluster::Segment& last = topic.last();
-    if (last.state != cluster::SegmentState::kSealing) return !is_about_to_seal(topic);
-    const StuckSeals stuck = context_.stuck_seals();
-    const auto found = stuck.find({topic.id, last.number});
-    if (found == stuck.end()) return false;  // The seal may still end without a loss.
-    const auto& [key, kept] = *found;
-    const auto is_live = [&](const cluster::ReplicaId& replica) {
-        return cluster::is_live_copy(context_.state.data(), replica);
-    };
-    if (topic.is_companion()) {
-        pending_.propose(context_, discard_last_segment(topic, context_.wall_ms()));
-    } else if (std::ranges::all_of(kept.holders, is_live)) {
-        discard({.key = key,
-                 .expect_epoch = last.epoch,
-                 .content = kept.content,
-                 .holders = kept.holders,
-                 .reason = reason_,
-                 .wall_ms = context_.wall_ms()});
-    } else {
-        // The longest replica was lost after it had responded, so the others are asked again.
-        pending_.propose(context_, cluster::BeginSeal{key, last.epoch});
-    }
-    return false;
+    if (last.state != cluster::SegmentState::kSealing) return is_about_to_seal(topic);
+    return !stuck_.contains({topic.id, last.number});
 }
 
-bool UncleanSealer::discard_lost_segments(const cluster::Topic& topic) {
+bool UncleanSealer::discard_segments(const cluster::Topic& stored) {
+    if (is_sealing_cleanly(stored)) return false;
     reached<"an unclean seal looks for lost segments">();
-    for (const auto& [number, segment] : topic.segments) {
-        if (!has_no_live_replica(context_.state, segment)) continue;
-        needs_upgrade_ = context_.state.cluster_version() < cluster::kClusterVersion7;
+    // The last segment comes first, because it keeps the partition offline.
+    for (const auto& [number, segment] : std::views::reverse(stored.segments)) {
+        const std::optional<cluster::StuckSeal> stuck = unavailable(stored, segment);
+        if (!stuck) continue;
+        const bool is_sealed = segment.state == cluster::SegmentState::kSealed;
+        if (!is_sealed && stored.is_companion()) {
+            pending_.propose(context_, discard_last_segment(stored, context_.wall_ms()));
+            break;
+        }
+        if (!are_named(stuck->awaited)) continue;
+        needs_upgrade_ = is_sealed && stuck->kept.holders.empty() &&
+                         context_.state.cluster_version() < cluster::kClusterVersion7;
         if (needs_upgrade_ || pending_.count() >= kCommandsPerStep) break;
-        discard({.key = {topic.id, number},
+        discard({.key = {stored.id, number},
                  .expect_epoch = segment.epoch,
+                 .content = stuck->kept.content,
+                 .holders = stuck->kept.holders,
                  .reason = reason_,
                  .wall_ms = context_.wall_ms()});
+        if (!is_sealed) break;
     }
     return pending_.count() == 0;
 }
@@ -193,7 +307,7 @@ bool UncleanSealer::seal_outputs(const cluster::Topic& partition) {
          ++at) {
         const cluster::Topic& output = *context_.state.topic(at->second);
         if (output.id == partition.compacted.companion) {
-            if (!seal_last_segment(output) || !discard_lost_segments(output)) return false;
+            if (!discard_segments(output)) return false;
         } else if (output.last().state != cluster::SegmentState::kOpen ||
                    is_about_to_seal(output)) {
             if (cluster::is_unused_output(context_.state, output))
@@ -201,6 +315,20 @@ bool UncleanSealer::seal_outputs(const cluster::Topic& partition) {
         }
     }
     return pending_.count() == 0;
+}
+
+// --- reporting ---
+
+std::string UncleanSealer::describe_untouched(const cluster::Topic& partition) const {
+    for (const PreviewRange& range : make_preview(partition).ranges)
+        if (range.outcome == RangeOutcome::kUntouched)
+            return fmt::format(
+                "offsets {} to {} of partition {} were not given up, and wait for broker {}; to "
+                "give them up, run `{}`",
+                range.first.value, range.end.value - 1, partition.name,
+                fmt::join(range.brokers, " or broker "),
+                unclean_seal_command(partition.name, range.brokers));
+    return "";
 }
 
 Result<std::string> UncleanSealer::report(const cluster::Topic& partition) const {
@@ -224,7 +352,7 @@ Result<std::string> UncleanSealer::report(const cluster::Topic& partition) const
         add_discarded(partition, partition, at->second, ranges);
     if (ranges.size() > own_count && uploaded_end_ != Offset()) uploaded_end.reset();
     std::vector<std::string> parts = describe_losses(partition, ranges, uploaded_end);
-    // Only a restore can read unstable extents.
+    // Only a restore can read unstable extents whose transactions the metadata lacks.
     if (std::ranges::any_of(ranges, [&](const auto& each) {
             return std::max(each.second.first, uploaded_end_) <
                    std::min(each.second.end, unstable_end_);
@@ -246,7 +374,13 @@ Result<std::string> UncleanSealer::report(const cluster::Topic& partition) const
         if (!was_needed_) return Error{Errc::kInvalidArgument, parts.back()};
     }
     if (parts.empty() && was_needed_)
-        return fmt::format("partition {} was sealed, and no records were lost", partition.name);
+        parts.push_back(
+            fmt::format("partition {} was sealed, and no records were lost", partition.name));
+    if (std::string untouched = describe_untouched(partition); !untouched.empty()) {
+        if (!was_needed_)
+            return Error{Errc::kInvalidArgument, "nothing was discarded: " + untouched};
+        parts.push_back(std::move(untouched));
+    }
     if (parts.empty())
         return Error{Errc::kInvalidArgument,
                      fmt::format("partition {} is not waiting for offline replicas, so it needs no "

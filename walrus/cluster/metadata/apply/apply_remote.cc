@@ -1,9 +1,11 @@
 // The life of an object (reserved, committed, released, forgotten), and the remote logs.
 #include <algorithm>
 #include <iterator>
+#include <ranges>
 #include <utility>
 
 #include "walrus/cluster/metadata/apply/apply.h"
+#include "walrus/cluster/metadata/placement.h"
 #include "walrus/cluster/metadata/topics/replacement_log.h"
 
 namespace walrus::cluster {
@@ -117,6 +119,8 @@ void append_extents(ClusterData& data, Index index, const RemoteAppend& append) 
     const Segment* const newest = topic.segment(append.last_segment);
     if (newest == nullptr || (newest->state == SegmentState::kSealed && end > newest->end()))
         return;
+    // An upload from before an unclean seal must not replace the extents that the seal has kept.
+    if (newest->lost_records > 0 && version_state(data).current >= kClusterVersion9) return;
     if (append.compaction_output != topic.compacted.companion) return;
     const Offset start = topic.retained_start();
     if (end > offset_limit(topic) || end <= start) return;
@@ -136,6 +140,7 @@ void append_extents(ClusterData& data, Index index, const RemoteAppend& append) 
             static_cast<std::uint32_t>(extent.size_bytes());
     }
     log.compaction_output = topic.compacted.companion;
+    log.unstable_transactions = append.unstable_transactions;
     if (first.base < topic.compacted.end) log.compacted_end = topic.compacted.end;
     settle_replacement(data, topic, index);
 }
@@ -160,6 +165,18 @@ void move_extent(ClusterData& data, Index index, ObjectId object, const ExtentMo
     data.objects.at(object).live_bytes += static_cast<std::uint32_t>(extent.size_bytes());
 }
 
+// Returns the end of the last segment whose records no running broker may have.
+Offset unavailable_end(const ClusterData& data, const Topic& partition) {
+    const auto is_live = [&](const ReplicaId& replica) { return is_live_copy(data, replica); };
+    for (const auto& [number, segment] : std::views::reverse(partition.segments)) {
+        if (segment.state == SegmentState::kSealing) return Offset{kMaxPosition};
+        if (segment.lost_records > 0 ||
+            (segment.length > 0 && std::ranges::none_of(segment.replicas, is_live)))
+            return segment.end();
+    }
+    return {};
+}
+
 }  // namespace
 
 void prune_remote_log(ClusterData& data, Topic& topic, Index index) {
@@ -181,7 +198,8 @@ void truncate_remote_log(ClusterData& data, TopicId topic, Offset end, Index ind
         erase_log(data, replacement_key(topic), index);
     const RemoteLog* const log = data.remote_log(topic);
     if (log == nullptr || log->end() <= end) return;
-    const Extent* const first = log->find(end);
+    data.remote_logs.at(topic).unstable_transactions.reset();
+    const Extent* const first = data.remote_log(topic)->find(end);
     const Topic& partition = std::as_const(data).topics.at(topic);
     // An extent can hold the only copy of older records.  Then only its end is taken back.
     if (first != nullptr && partition.has_remote_history && first->base < partition.first().base) {
@@ -198,6 +216,32 @@ void forget_extents(ClusterData& data, TopicId topic, Offset from, Index index) 
     const Topic& partition = std::as_const(data).topics.at(topic);
     if (partition.has_remote_history) from = std::max(from, partition.first().base);
     truncate_remote_log(data, topic, from, index);
+}
+
+void keep_uploaded_records(ClusterData& data, TopicId topic, Offset from, Offset to, Index index) {
+    const RemoteLog* const before = data.remote_log(topic);
+    if (before == nullptr || !before->unstable_transactions) return;
+    const Topic& partition = std::as_const(data).topics.at(topic);
+    const Offset unstable = before->stable_end();
+    if (std::max({from, unstable, partition.compacted.end}) >= std::min(to, before->end())) return;
+    // The transactions that begin in later, healthy segments can still commit.  Those segments are
+    // uploaded again.
+    const Offset end = std::min(before->end(), std::max(to, unavailable_end(data, partition)));
+    const Offset last{end.value - 1};
+    RemoteLog& log = data.remote_logs.at(topic);
+    const records::TransactionLedger transactions = *std::exchange(log.unstable_transactions, {});
+    for (const records::AbortedRange& range : transactions.aborted)
+        if (range.first < end) log.aborted.push_back(range);
+    for (const auto& [producer, first] : transactions.open)
+        if (first < end) log.aborted.push_back({producer, first, last});
+    std::ranges::stable_sort(log.aborted, {}, &records::AbortedRange::marker);
+    for (Offset base = unstable; base < end;) {
+        Extent& extent = log.extents.at(base.value);
+        extent.is_stable = true;
+        base = extent.end = std::min(extent.end, end);
+    }
+    erase_extents(data, topic, end, Offset{kMaxPosition}, index);
+    erase_log(data, replacement_key(topic), index);
 }
 
 CommandResult apply_body(ClusterData& data, Index index, const ForgetExtents& command) {

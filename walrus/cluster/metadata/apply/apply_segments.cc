@@ -256,6 +256,8 @@ CommandResult apply_body(ClusterData& data, Index index, const UncleanSeal& comm
     segment.lost_records = end - command.content.length;
     // A sealed segment keeps its end, so no offset will be assigned again.
     if (!is_version_7 || !is_sealed) keep_what_follows(data, *target.topic, index);
+    keep_uploaded_records(data, command.key.topic, segment.base + segment.length, segment.end(),
+                          index);
     return target.result;
 }
 

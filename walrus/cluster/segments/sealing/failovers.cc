@@ -63,7 +63,7 @@ Failovers::Failovers(const Options& options, NodeId self, const ClusterState& st
       active_since_(state.applied_index()),
       wall_ms_(wall_ms),
       window_(options.window, kWindowTimeout * options.propose_ticks),
-      lost_ends_(options.loss_ticks) {}
+      lost_ends_(state, options.loss_ticks) {}
 
 void Failovers::brokers_changed(std::set<NodeId> silent, Output& out) {
     const std::set<NodeId> before = std::exchange(silent_, std::move(silent));
@@ -360,7 +360,7 @@ void Failovers::on(NodeId from, const FenceReply& reply, Output& out) {
     if (reply.status != FenceStatus::kLacksEnd) return pass_on(from, reply, out);
     const Segment* segment = state_.segment(reply.key);
     if (segment == nullptr || segment->state != SegmentState::kSealed) return;
-    if (auto unclean = lost_ends_.settle(state_.data(), *segment, from, reply, ticks_))
+    if (auto unclean = lost_ends_.settle(*segment, from, reply, ticks_))
         out.proposals.emplace_back(*std::move(unclean));
 }
 
@@ -379,15 +379,24 @@ const SealCoordinator* Failovers::coordinator(const SegmentKey& key) const {
     return coordinator && coordinator->key() == key ? &*coordinator : nullptr;
 }
 
-std::map<SegmentKey, SealCoordinator::Found> Failovers::stuck() const {
-    std::map<SegmentKey, SealCoordinator::Found> stuck;
+StuckSeals Failovers::stuck() const {
+    StuckSeals all = lost_ends_.shortened(ticks_);
     for (const auto& [id, failover] : failovers_) {
         const bool waits = ticks_ - failover.sealing_since >= options_.suspect_ticks;
         if (!failover.coordinator || !waits || failover.coordinator->found()) continue;
-        stuck.emplace(failover.coordinator->key(),
-                      failover.coordinator->salvage().value_or(SealCoordinator::Found{}));
+        const SealCoordinator& coordinator = *failover.coordinator;
+        const Segment* const segment = state_.segment(coordinator.key());
+        if (segment == nullptr || segment->state != SegmentState::kSealing) continue;
+        StuckSeal& stuck = all[coordinator.key()];
+        stuck.kept = coordinator.salvage().value_or(SealCoordinator::Found{});
+        for (const ReplicaId& replica : segment->replicas)
+            if (!coordinator.heard(replica.node) || !is_live_copy(state_.data(), replica))
+                stuck.awaited.push_back(replica.node);
+        std::ranges::sort(stuck.awaited);
+        stuck.follows_power_failure =
+            segment->durability != Durability::kDisk && coordinator.blocked_by_loss();
     }
-    return stuck;
+    return all;
 }
 
 }  // namespace walrus::cluster

@@ -50,8 +50,9 @@ public:
 
     // Returns null if the segment is not being sealed here.
     const SealCoordinator* coordinator(const SegmentKey& key) const;
-    // Returns the seals that have made no progress for a while, and what each could keep.
-    std::map<SegmentKey, SealCoordinator::Found> stuck() const;
+    // Returns the seals that have made no progress for a while, and the sealed segments whose end
+    // a power failure has removed from all live replicas.
+    StuckSeals stuck() const;
 
 private:
     // A partition whose failover has begun.

@@ -58,9 +58,9 @@ TEST(LostEnds, ATopicThatPromisesTheDiskWaitsForAnOperator) {
     EXPECT_EQ(nodes.last(topic).state, SegmentState::kSealing);
 }
 
-TEST(LostEnds, OfSeveralCopiesTheLongestCountsAndTheOthersAreWaitedForAMinute) {
-    TestNodes nodes(3);
-    const TopicId topic = nodes.create_topic(2, config(3));
+// Brokers 1 and 2 return with one and three of four records, and broker 3 stays down with all.
+TopicId lose_power_while_broker_3_is_down(TestNodes& nodes, const TopicConfig& topic_config) {
+    const TopicId topic = nodes.create_topic(2, topic_config);
     for (const char* record : {"a", "b", "c", "d"}) nodes.append(topic, record);
     nodes.run(5);
     cut_power(nodes, 1, {topic, 1}, 3);
@@ -69,6 +69,27 @@ TEST(LostEnds, OfSeveralCopiesTheLongestCountsAndTheOthersAreWaitedForAMinute) {
     nodes.start(2);
     nodes.start(1);
     nodes.node(1).set_controller(true);
+    return topic;
+}
+
+TEST(LostEnds, AReplicaThatMayHaveMoreRecordsIsAwaitedWithoutALimit) {
+    TestNodes nodes(3);
+    const TopicId topic = lose_power_while_broker_3_is_down(nodes, config(3));
+    nodes.run(3 * kMinuteTicks + 50);
+    EXPECT_EQ(nodes.last(topic).state, SegmentState::kSealing);
+    const StuckSeal stuck = nodes.node(1).controller().stuck().at({topic, 1});
+    EXPECT_EQ(stuck.awaited, std::vector<NodeId>{3});
+    EXPECT_TRUE(stuck.follows_power_failure);
+    nodes.start(3);
+    nodes.run(300);
+    EXPECT_EQ(nodes.read_all(topic), (Records{"a", "b", "c", "d"}));
+}
+
+TEST(LostEnds, UncleanLeaderElectionEndsTheWaitAfterAMinute) {
+    TestNodes nodes(3);
+    TopicConfig unclean = config(3);
+    unclean.settings["unclean.leader.election.enable"] = "true";
+    const TopicId topic = lose_power_while_broker_3_is_down(nodes, unclean);
     nodes.run(kMinuteTicks - 100);
     EXPECT_EQ(nodes.last(topic).state, SegmentState::kSealing);
     nodes.run(300);
@@ -132,6 +153,24 @@ TEST(LostEnds, TheEndOfASealedSegmentComesFromACopyThatHasIt) {
     nodes.run(300);
     EXPECT_EQ(nodes.state().topic(topic)->first().length, 3U);
     EXPECT_TRUE(nodes.node(2).holds_complete({topic, 1}));
+}
+
+TEST(LostEnds, TheEndOfASealedSegmentWaitsForAReplicaThatIsDown) {
+    TestNodes nodes(3);
+    const TopicId topic = two_segments(nodes, 3);
+    nodes.stop(3);
+    cut_power(nodes, 1, {topic, 1}, 2);
+    cut_power(nodes, 2, {topic, 1}, 1);
+    nodes.start(2);
+    nodes.start(1);
+    nodes.node(1).set_controller(true);
+    nodes.run(2 * kMinuteTicks);
+    const StuckSeal stuck = nodes.node(1).controller().stuck().at({topic, 1});
+    EXPECT_EQ(stuck.awaited, std::vector<NodeId>{3});
+    EXPECT_EQ(stuck.kept.content.length, 2U);
+    nodes.start(3);
+    nodes.run(300);
+    EXPECT_EQ(nodes.read_all(topic), (Records{"a", "b", "c", "d"}));
 }
 
 TEST(LostEnds, NothingIsGivenUpThatALiveCopyHas) {

@@ -93,7 +93,10 @@ constexpr auto kDocumentedConfigs = std::to_array<DocumentedConfig>({
     {"segment.ms",
      "Age at which the open segment is sealed, if it has records. -1 means no limit."},
     {"unclean.leader.election.enable",
-     "A replica that lacks acknowledged records never becomes the leader by itself."},
+     "After a power failure, wait only one minute for replicas that are down, and then give up "
+     "the records that only they have. It applies to the durability classes `process` and "
+     "`os-interval`. With `false`, the partition waits until the replicas return or an operator "
+     "gives them up."},
     {"walrus.accept.gaps",
      "Accept batches that skip offsets or have no records. `walrus-cli restore` sets this while it "
      "fills a topic. In segments opened with this config, the empty offsets do not count towards "
