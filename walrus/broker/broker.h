@@ -29,6 +29,7 @@
 
 namespace walrus::broker {
 
+class EndReader;
 class ShareGroups;
 class TransactionCoordinator;
 
@@ -245,6 +246,8 @@ public:
     // Reports true once this broker has all metadata that was committed before the call, and each
     // of `leaders` has responded since.  Otherwise it reports false within 50 ms.
     virtual void confirm_leaders(std::set<BrokerId> leaders, std::function<void(bool)> done) = 0;
+    // Calls EndReader::open().  Reports of end offsets, lags and sizes must use that reader.
+    virtual void open_end_reader(std::function<void(std::shared_ptr<EndReader>)> done) = 0;
     virtual std::vector<std::string> topic_names() const = 0;
     // kNotFound.
     virtual Result<TopicDescription> describe(std::string_view topic) const = 0;
@@ -336,11 +339,6 @@ public:
     virtual std::optional<std::string> group_after(std::string_view after) const = 0;
     // Returns true if an unfinished transaction holds an offset of the group.
     virtual bool has_pending_offsets(std::string_view group) const = 0;
-    // Everything of all groups, a piece at a time, for who must not hold up the loop.  Adds the
-    // piece behind `at` to `all`, in any order, and moves `at`, which is nothing at first.  False:
-    // there is none.
-    virtual bool next_offsets(std::optional<std::string>& at,
-                              std::vector<GroupOffset>& all) const = 0;
     virtual void forget_group(std::string_view group, StatusCallback done) = 0;
     // Of a group in these places; what it has not committed is fine.
     virtual void forget_offsets(std::string_view group, std::vector<TopicPartition> places,

@@ -102,6 +102,18 @@ template <class Io>
 void fields(Io& io, Like<Io, QuorumAnswer>& answer) {
     io(answer.replicated);
 }
+template <class Io>
+void fields(Io& io, Like<Io, PartitionEndsCall>& call) {
+    io(call.boot, call.segments);
+}
+template <class Io>
+void fields(Io& io, Like<Io, LeaderEnd>& end) {
+    io(end.high_watermark, end.size_bytes);
+}
+template <class Io>
+void fields(Io& io, Like<Io, PartitionEndsAnswer>& answer) {
+    io(answer.ends);
+}
 
 namespace {
 
@@ -114,10 +126,11 @@ enum class AnswerKind : std::uint8_t {
     kHighWatermarks,
     kCut,
     kMarkers,
-    kQuorum
+    kQuorum,
+    kPartitionEnds
 };
 constexpr AnswerKind last_of(AnswerKind) {
-    return AnswerKind::kQuorum;
+    return AnswerKind::kPartitionEnds;
 }
 
 template <class Answer>
@@ -194,6 +207,9 @@ std::string encode_answer(const MarkersAnswer& answer) {
 std::string encode_answer(const QuorumAnswer& answer) {
     return encode(AnswerKind::kQuorum, answer);
 }
+std::string encode_answer(const PartitionEndsAnswer& answer) {
+    return encode(AnswerKind::kPartitionEnds, answer);
+}
 
 Result<AppendAnswer> decode_append_answer(std::string_view bytes) {
     return decode<AppendAnswer>(AnswerKind::kAppend, bytes);
@@ -215,6 +231,9 @@ Result<MarkersAnswer> decode_markers_answer(std::string_view bytes) {
 }
 Result<QuorumAnswer> decode_quorum_answer(std::string_view bytes) {
     return decode<QuorumAnswer>(AnswerKind::kQuorum, bytes);
+}
+Result<PartitionEndsAnswer> decode_partition_ends_answer(std::string_view bytes) {
+    return decode<PartitionEndsAnswer>(AnswerKind::kPartitionEnds, bytes);
 }
 
 }  // namespace broker

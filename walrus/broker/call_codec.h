@@ -107,8 +107,19 @@ struct QuorumCall {
     bool operator==(const QuorumCall&) const = default;
 };
 
-using Call = std::variant<AppendCall, GetCall, ReadCall, MarkCall, AddPartitionsCall,
-                          HighWatermarksCall, CutCall, UploadCall, MarkersCall, QuorumCall>;
+// Report where these partitions end, if you are the process `boot`.  The sender's metadata has each
+// segment as the partition's last, with that process as its leader.  It is sent to other brokers
+// from cluster version 9 on.
+struct PartitionEndsCall {
+    cluster::BootId boot = 0;
+    std::vector<cluster::SegmentKey> segments = {};
+
+    bool operator==(const PartitionEndsCall&) const = default;
+};
+
+using Call =
+    std::variant<AppendCall, GetCall, ReadCall, MarkCall, AddPartitionsCall, HighWatermarksCall,
+                 CutCall, UploadCall, MarkersCall, QuorumCall, PartitionEndsCall>;
 
 struct AppendAnswer {
     AppendOutcome outcome = AppendOutcome::kFailed;
@@ -136,6 +147,14 @@ struct MarkersAnswer {
 struct QuorumAnswer {
     std::map<cluster::NodeId, cluster::Index> replicated = {};
 };
+struct LeaderEnd {
+    Offset high_watermark = {};
+    std::uint64_t size_bytes = 0;
+};
+struct PartitionEndsAnswer {
+    // Zeros mean that the segment has no records.  A partition whose end is unknown has no entry.
+    std::map<cluster::TopicId, LeaderEnd> ends = {};
+};
 
 std::string encode_call(const Call& call);
 Result<Call> decode_call(std::string_view bytes);
@@ -147,6 +166,7 @@ std::string encode_answer(const HighWatermarksAnswer& answer);
 std::string encode_answer(const CutAnswer& answer);
 std::string encode_answer(const MarkersAnswer& answer);
 std::string encode_answer(const QuorumAnswer& answer);
+std::string encode_answer(const PartitionEndsAnswer& answer);
 // kCorruption, kUnsupported: what came is no such answer.
 Result<AppendAnswer> decode_append_answer(std::string_view bytes);
 Result<GetAnswer> decode_get_answer(std::string_view bytes);
@@ -155,5 +175,6 @@ Result<HighWatermarksAnswer> decode_high_watermarks_answer(std::string_view byte
 Result<CutAnswer> decode_cut_answer(std::string_view bytes);
 Result<MarkersAnswer> decode_markers_answer(std::string_view bytes);
 Result<QuorumAnswer> decode_quorum_answer(std::string_view bytes);
+Result<PartitionEndsAnswer> decode_partition_ends_answer(std::string_view bytes);
 
 }  // namespace walrus::broker

@@ -6,6 +6,7 @@
 
 #include "walrus/broker/groups/offsets_feed.h"
 #include "walrus/broker/notes.h"
+#include "walrus/broker/partition/end_reader.h"
 #include "walrus/broker/remote/remote_storage.h"
 #include "walrus/broker/shards/cluster_loop_broker.h"
 #include "walrus/broker/shards/shard_client.h"
@@ -337,6 +338,11 @@ ClusterDescription ClusterBroker::cluster() const {
     }
     cluster.metadata = std::move(log);
     return cluster;
+}
+
+void ClusterBroker::open_end_reader(std::function<void(std::shared_ptr<EndReader>)> done) {
+    EndReader::open(
+        core_, [this](cluster::TopicId id) { return find_partition(id); }, std::move(done));
 }
 
 std::vector<std::string> ClusterBroker::topic_names() const {

@@ -72,6 +72,7 @@ public:
     void confirm_leaders(std::set<BrokerId> leaders, std::function<void(bool)> done) override {
         leader_probe_.confirm(std::move(leaders), std::move(done));
     }
+    void open_end_reader(std::function<void(std::shared_ptr<EndReader>)> done) override;
     std::vector<std::string> topic_names() const override;
     Result<TopicDescription> describe(std::string_view topic) const override;
     PartitionView* find(std::string_view topic, std::int32_t partition) const override;

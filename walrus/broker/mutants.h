@@ -35,6 +35,7 @@ enum class Mutant : std::uint8_t {
     kOvertakesForwarded,  // A returning leader stores batches before those that it has forwarded.
     kCheckpointPinsNothing,     // A checkpoint is complete although a purge has overtaken it.
     kCheckpointKeepsHalfTopic,  // A checkpoint keeps the uploaded partitions of a deleted topic.
+    kEndFromLocalReplica,  // A broker reports ends and lags without asking the partition's leader.
     kCount,
 };
 

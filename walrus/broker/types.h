@@ -96,9 +96,9 @@ struct PartitionInfo {
     std::vector<BrokerId> in_sync = {};
     std::vector<BrokerId> offline = {};
     Offset log_start_offset = {};
-    Offset high_watermark = {};  // One past the last readable.
-    Offset log_end_offset = {};  // One past the last appended.
-    std::uint64_t size_bytes = 0;
+    // On a broker that is not the leader, these two may be too low.  See partition/end_reader.h.
+    Offset high_watermark = {};                     // One past the last readable.
+    Offset log_end_offset = {};                     // One past the last appended.
     std::vector<SegmentInfo> segments = {};         // Of a cluster, and of describe() alone.
     std::optional<Offset> last_stable_offset = {};  // The leader knows it.
     Offset compacted_end = {};
@@ -325,8 +325,5 @@ struct GroupOffset {
     std::string group;
     OffsetCommit commit = {};
 };
-
-// The records that a reader who goes on at `committed` has before it.
-std::uint64_t lag(Offset committed, const PartitionInfo& partition);
 
 }  // namespace walrus::broker

@@ -35,16 +35,17 @@ walrus_room(node
           properties/property_map.cc properties/property_table.cc properties/security.cc
           properties/sources.cc properties/translation.cc config/authorizer_settings.cc
           platform/system_platform.cc
+          admin/admin_page.cc admin/http_body_stream.cc admin/listings.cc admin/partition_metrics.cc
   DEPS    walrus::base walrus::broker walrus::env walrus::net walrus::node_access walrus::node_kafka
           walrus::node_text walrus::protocol walrus::records walrus::wal
-  PRIVATE_DEPS fmt::fmt nlohmann_json::nlohmann_json tomlplusplus::tomlplusplus
+  PRIVATE_DEPS fmt::fmt nlohmann_json::nlohmann_json tomlplusplus::tomlplusplus PkgConfig::zlib
   TESTS   admin/admin_access_test.cc config/config_test.cc disk_watch_test.cc log_output_test.cc
           ready_watch_test.cc config/reload_test.cc service_manager_test.cc
-          admin/survey_test.cc config/security_warnings_test.cc
+          admin/listings_test.cc config/security_warnings_test.cc
           admin/allowed_hosts_test.cc admin/exposition_test.cc admin/http_framer_test.cc
           cluster/upgrade/adoption_test.cc cluster/stop_check_test.cc
           memory/memory_limit_test.cc memory/memory_plan_test.cc admin/http_message_test.cc
-          config/file_watcher_test.cc properties/sources_test.cc
+          config/file_watcher_test.cc properties/sources_test.cc admin/http_body_stream_test.cc
   TEST_DEPS walrus_test_node
 )
 

@@ -225,8 +225,11 @@ groups:
           summary: "The p99 fsync latency of broker {{ $labels.instance }} is {{ $value | humanizeDuration }}"
           description: "Producers wait for each fsync. Check whether another program uses the disk (iostat -x 1)."
 
+      # Every broker that can reach the leaders reports the same lag.
       - alert: WalrusConsumerFallsBehind
-        expr: walrus_consumer_lag_max > 10000 and deriv(walrus_consumer_lag_max[15m]) > 0
+        expr: >-
+          max by (job, namespace, group) (walrus_consumer_lag_max) > 10000
+          and deriv((max by (job, namespace, group) (walrus_consumer_lag_max))[15m:1m]) > 0
         for: 15m
         labels: {severity: ticket}
         annotations:

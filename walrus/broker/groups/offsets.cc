@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <set>
 #include <tuple>
 #include <utility>
@@ -497,26 +496,6 @@ OffsetStoreFeatures ClusterOffsets::features() const {
 
 bool ClusterOffsets::has_pending_offsets(std::string_view group) const {
     return !transactions_.pending_offsets().partitions_of(std::string(group)).empty();
-}
-
-// `at` is the position of the group's next page, or 0 after its last, followed by the group id.
-bool ClusterOffsets::next_offsets(std::optional<std::string>& at,
-                                  std::vector<GroupOffset>& all) const {
-    if (core_.member == nullptr) return false;
-    const std::uint64_t position = at ? load_le<std::uint64_t>(as_bytes(*at).data()) : 0;
-    std::string group = at ? at->substr(sizeof position) : "";
-    if (position == 0) {
-        const cluster::GroupIndex::Groups& groups = core_.state().data().group_index.groups();
-        const auto next = at ? groups.upper_bound(group) : groups.begin();
-        if (next == groups.end()) return false;
-        group = next->first;
-    }
-    std::vector<OffsetCommit> page;
-    std::array<std::byte, sizeof position> next_position = {};
-    store_le(next_position.data(), read_page(group, position, page).value_or(0));
-    at = std::string(as_text(next_position)) + group;
-    for (OffsetCommit& offset : page) all.push_back({group, std::move(offset)});
-    return true;
 }
 
 // --- coordinating ---

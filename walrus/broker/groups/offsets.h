@@ -53,7 +53,6 @@ public:
     std::optional<std::string> group_after(std::string_view after) const override;
     bool has_pending_offsets(std::string_view group) const override;
     // A page of one group is a piece.
-    bool next_offsets(std::optional<std::string>& at, std::vector<GroupOffset>& all) const override;
     void forget_group(std::string_view group, StatusCallback done) override;
     void forget_offsets(std::string_view group, std::vector<TopicPartition> places,
                         StatusCallback done) override;

@@ -107,14 +107,18 @@ PartitionInfo ClusterPartitionView::info() const {
     const ReadableOffsets offsets = readable_offsets();
     info.high_watermark = info.log_end_offset = offsets.high_watermark;
     info.last_stable_offset = offsets.stable;
-    info.size_bytes = segments_->size_bytes;
     info.stored_bytes = segments_->stored_bytes + offsets.open_bytes;
-    if (const cluster::Topic* companion = core_.topic(found->compacted.companion)) {
-        const SegmentSummary output = summarize_segments(*companion, core_.self());
-        info.size_bytes += output.size_bytes;
-        info.stored_bytes += output.stored_bytes;
-    }
+    if (const cluster::Topic* companion = core_.topic(found->compacted.companion))
+        info.stored_bytes += summarize_segments(*companion, core_.self()).stored_bytes;
     return info;
+}
+
+std::uint64_t ClusterPartitionView::sealed_bytes() const {
+    const cluster::Topic* const found = topic();
+    if (found == nullptr) return 0;
+    if (!segments_) segments_ = summarize_segments(*found, core_.self());
+    const cluster::Topic* const output = core_.topic(found->compacted.companion);
+    return segments_->size_bytes + (output == nullptr ? 0 : summarize_segments(*output).size_bytes);
 }
 
 PartitionInfo ClusterPartitionView::describe() const {

@@ -30,6 +30,8 @@ public:
     // Returns info() with the list of segments.
     PartitionInfo describe() const;
     ReadableOffsets readable_offsets() const;
+    // Returns the size of the sealed segments, including those of the compaction output.
+    std::uint64_t sealed_bytes() const;
     // Must be called when the partition's metadata has changed, and when it has been deleted.
     void changed();
 

@@ -43,17 +43,6 @@ public:
         for (const auto& [name, positions] : offsets_->groups) names.push_back(name);
         return names;
     }
-    // Returns one group per call, with its offsets in descending order.
-    bool next_offsets(std::optional<std::string>& at,
-                      std::vector<GroupOffset>& all) const override {
-        const auto next = at ? offsets_->groups.upper_bound(*at) : offsets_->groups.begin();
-        if (next == offsets_->groups.end()) return false;
-        at = next->first;
-        const std::vector<OffsetCommit> commits = of_group(*at);
-        for (auto commit = commits.rbegin(); commit != commits.rend(); ++commit)
-            all.push_back({*at, *commit});
-        return true;
-    }
     bool has_pending_offsets(std::string_view /*group*/) const override { return false; }
     bool has_running_operation(std::string_view) const override { return false; }
     void forget_group(std::string_view group, StatusCallback done) override {

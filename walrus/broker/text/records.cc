@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "walrus/broker/outcomes.h"
+#include "walrus/broker/partition/end_reader.h"
 #include "walrus/broker/remote/remote_storage.h"
 #include "walrus/broker/topics/topic_names.h"
 #include "walrus/broker/transactions/implicit_adds.h"
@@ -247,6 +248,12 @@ void ClusterRecords::answer(const QuorumCall&, const std::function<void(std::str
     if (core_.member != nullptr)
         progress.replicated = core_.cluster_member->metadata_facts().replicated;
     done(encode_answer(progress));
+}
+
+void ClusterRecords::answer(const PartitionEndsCall& call,
+                            const std::function<void(std::string)>& done) {
+    serve_partition_ends(core_, find_partition_, call,
+                         [done](const PartitionEndsAnswer& ends) { done(encode_answer(ends)); });
 }
 
 void ClusterRecords::answer(const CutCall& call, const std::function<void(std::string)>& done) {

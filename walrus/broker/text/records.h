@@ -57,6 +57,7 @@ private:
     void answer(const MarkCall& call, const std::function<void(std::string)>& done);
     void answer(const MarkersCall& call, const std::function<void(std::string)>& done);
     void answer(const QuorumCall& call, const std::function<void(std::string)>& done);
+    void answer(const PartitionEndsCall& call, const std::function<void(std::string)>& done);
     void answer(const CutCall& call, const std::function<void(std::string)>& done);
     void answer(const UploadCall& call, const std::function<void(std::string)>& done);
 

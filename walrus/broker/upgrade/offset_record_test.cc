@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "walrus/base/test_hex.h"
+#include "walrus/broker/partition/end_reader.h"
 #include "walrus/broker/upgrade/group_offsets.h"
 
 namespace walrus::broker {
@@ -62,7 +63,7 @@ TEST(OffsetRecord, AClientsNegativeOffsetIsReadAsItWasWritten) {
 }
 
 TEST(CommittedOffset, TheBeginningHasEverythingBeforeItAndTheEndNothing) {
-    const PartitionInfo info{.log_start_offset = Offset{5}, .high_watermark = Offset{20}};
+    const PartitionEnd info{.log_start = Offset{5}, .high_watermark = Offset{20}};
     EXPECT_EQ(lag(Offset{12}, info), 8u);
     EXPECT_EQ(lag(Offset{25}, info), 0u);
     EXPECT_EQ(lag(Offset{static_cast<std::uint64_t>(-2)}, info), 15u);

@@ -12,7 +12,6 @@
 #include "walrus/broker/partition/batch_cursor.h"
 #include "walrus/node/admin/admin_json.h"
 #include "walrus/node/admin/limit_usage.h"
-#include "walrus/node/admin/survey.h"
 #include "walrus/node/memory/memory_report.h"
 #include "walrus/protocol/utf8.h"
 #include "walrus/records/record_reader.h"
@@ -21,93 +20,6 @@ namespace walrus::node {
 namespace {
 
 using Json = nlohmann::ordered_json;
-
-Json partition_json(const broker::PartitionInfo& partition) {
-    return {
-        {"partition", partition.index},
-        {"leader", partition.leader},
-        {"leader_epoch", partition.leader_epoch},
-        {"replicas", partition.replicas},
-        {"in_sync", partition.in_sync},
-        {"log_start_offset", partition.log_start_offset.value},
-        {"high_watermark", partition.high_watermark.value},
-        {"log_end_offset", partition.log_end_offset.value},
-        {"size_bytes", partition.size_bytes},
-    };
-}
-
-Json topic_summary(const std::string& name, const std::vector<broker::PartitionInfo>& infos) {
-    std::uint64_t records = 0;
-    std::uint64_t size_bytes = 0;
-    Json partitions = Json::array();
-    for (const broker::PartitionInfo& partition : infos) {
-        records += partition.high_watermark - partition.log_start_offset;
-        size_bytes += partition.size_bytes;
-        partitions.push_back(partition_json(partition));
-    }
-    return {{"name", name},
-            {"records", records},
-            {"size_bytes", size_bytes},
-            {"partitions", std::move(partitions)}};
-}
-
-Json lag_json(const broker::OffsetCommit& commit, const broker::PartitionInfo* partition) {
-    Json json = {{"topic", commit.topic},
-                 {"partition", commit.partition},
-                 {"offset", broker::client_offset(commit.committed.offset)},
-                 {"commit_time_ms", commit.committed.commit_time_ms}};
-    if (partition == nullptr) return json;
-    json["high_watermark"] = partition->high_watermark.value;
-    json["lag"] = broker::lag(commit.committed.offset, *partition);
-    return json;
-}
-
-class TopicsPage final : public AdminPage {
-public:
-    explicit TopicsPage(const AdminSource& source) : survey_(source, Survey::Extent::kTopics) {}
-
-    bool gather() override { return survey_.gather(); }
-    Result<std::string> write() override {
-        JsonList topics("topics");
-        for (const Survey::Topic& topic : survey_.topics())
-            topics.add(topic_summary(topic.name, topic.partitions));
-        return topics.take();
-    }
-
-private:
-    Survey survey_;
-};
-
-class GroupsPage final : public AdminPage {
-public:
-    explicit GroupsPage(const AdminSource& source)
-        : survey_(source, Survey::Extent::kTopicsAndGroups) {}
-
-    bool gather() override { return survey_.gather(); }
-    Result<std::string> write() override {
-        JsonList groups("groups");
-        const std::deque<broker::GroupOffset> all = survey_.take_offsets();
-        for (std::size_t at = 0; at < all.size();) {
-            const std::string& group = all[at].group;
-            Json offsets = Json::array();
-            std::uint64_t lag = 0;
-            for (; at < all.size() && all[at].group == group; ++at) {
-                const broker::OffsetCommit& commit = all[at].commit;
-                const auto* const partition = survey_.find(commit.topic, commit.partition);
-                offsets.push_back(lag_json(commit, partition));
-                if (partition != nullptr) lag += broker::lag(commit.committed.offset, *partition);
-            }
-            groups.add({{"group", group},
-                        {"is_shared_cursor", group.empty()},
-                        {"lag", lag},
-                        {"offsets", std::move(offsets)}});
-        }
-        return groups.take();
-    }
-
-private:
-    Survey survey_;
-};
 
 Json logs_json(const std::vector<broker::LogStats>& all) {
     Json logs = Json::array();
@@ -250,26 +162,6 @@ std::string node_json(const AdminSource& source) {
            {"text", disk.text()},
            {"free_bytes", disk.space().free_bytes},
            {"size_bytes", disk.space().size_bytes}}}});
-}
-
-AdminPagePtr topics_page(const AdminSource& source) {
-    return std::make_unique<TopicsPage>(source);
-}
-
-Writing topic_json(const AdminSource& source, std::string_view topic) {
-    return [described = source.broker->describe(topic)]() -> Result<std::string> {
-        if (!described) return described.error();
-        Json json = topic_summary(described->spec.name, described->partitions);
-        Json configs = Json::object();
-        for (const broker::ConfigEntry& entry : described->spec.configs)
-            configs[entry.name] = {{"value", entry.value}, {"is_default", entry.is_default}};
-        json["configs"] = std::move(configs);
-        return json_document(json);
-    };
-}
-
-AdminPagePtr groups_page(const AdminSource& source) {
-    return std::make_unique<GroupsPage>(source);
 }
 
 std::string config_json(const AdminSource& source) {

@@ -9,14 +9,11 @@
 #include "walrus/base/result.h"
 #include "walrus/node/admin/admin_page.h"
 #include "walrus/node/admin/admin_source.h"
+#include "walrus/node/admin/listings.h"
 
 namespace walrus::node {
 
 std::string node_json(const AdminSource& source);
-AdminPagePtr topics_page(const AdminSource& source);
-// kNotFound.
-Writing topic_json(const AdminSource& source, std::string_view topic);
-AdminPagePtr groups_page(const AdminSource& source);
 std::string config_json(const AdminSource& source);
 std::string version_json();
 // {"error": "..."}

@@ -14,24 +14,77 @@ inline std::string json_document(const nlohmann::ordered_json& json) {
     return json.dump(2, ' ', false, kReplace) + "\n";
 }
 
-// A document that is one list, written element by element: a tree of all of it would be many times
-// larger than its text.
+// Writes a document that is one list, element by element.  A tree of the whole document would be
+// many times larger than its text.
 class JsonList {
 public:
-    explicit JsonList(std::string_view name) : text_("{\n  \"" + std::string(name) + "\": [") {}
+    using Json = nlohmann::ordered_json;
 
-    void add(const nlohmann::ordered_json& element) {
-        constexpr auto kReplace = nlohmann::ordered_json::error_handler_t::replace;
-        constexpr std::string_view kNewLine = "\n    ";
-        text_.append(std::exchange(is_empty_, false) ? "" : ",").append(kNewLine);
-        for (const char c : element.dump(2, ' ', false, kReplace))
-            c == '\n' ? text_.append(kNewLine) : text_.append(1, c);
+    explicit JsonList(std::string_view name) { open(Json::object(), name); }
+
+    // Adds an element to the innermost open list.
+    void add(const Json& element) {
+        begin_element();
+        append(element);
     }
-    std::string take() { return std::move(text_.append(is_empty_ ? "]\n}\n" : "\n  ]\n}\n")); }
+    // Begins an element that has `fields` and then a list, which the next calls of add() fill.
+    void open_element(const Json& fields, std::string_view list_name) {
+        begin_element();
+        open(fields, list_name);
+    }
+    // Ends that list, and ends the element with further `fields`.
+    void close_element(const Json& fields) {
+        indent_ -= 2;
+        if (!std::exchange(is_empty_, false)) new_line();
+        text_ += ']';
+        for (const auto& field : fields.items()) {
+            text_ += ',';
+            append_key(field.key());
+            append(field.value());
+        }
+        indent_ -= 2;
+        new_line();
+        text_ += '}';
+    }
+    // Returns the text since the last call.
+    std::string take_part() { return std::exchange(text_, {}); }
+    // Ends the document with further `fields`, and returns the rest of its text.
+    std::string take(const Json& fields = Json::object()) {
+        close_element(fields);
+        return take_part() + '\n';
+    }
 
 private:
+    void open(const Json& fields, std::string_view list_name) {
+        text_ += '{';
+        indent_ += 2;
+        for (const auto& field : fields.items()) {
+            append_key(field.key());
+            append(field.value());
+            text_ += ',';
+        }
+        append_key(list_name);
+        text_ += '[';
+        indent_ += 2;
+        is_empty_ = true;
+    }
+    void begin_element() {
+        if (!std::exchange(is_empty_, false)) text_ += ',';
+        new_line();
+    }
+    void new_line() { text_.append(1, '\n').append(indent_, ' '); }
+    void append_key(std::string_view key) {
+        new_line();
+        text_.append(1, '"').append(key).append("\": ");
+    }
+    void append(const Json& value) {
+        for (const char c : value.dump(2, ' ', false, Json::error_handler_t::replace))
+            c == '\n' ? new_line() : text_.push_back(c);
+    }
+
     std::string text_;
-    bool is_empty_ = true;
+    std::size_t indent_ = 0;
+    bool is_empty_ = true;  // The innermost open list has no element yet.
 };
 
 }  // namespace walrus::node

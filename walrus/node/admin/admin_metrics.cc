@@ -16,7 +16,7 @@
 #include "walrus/node/admin/group_metrics.h"
 #include "walrus/node/admin/limit_usage.h"
 #include "walrus/node/admin/log_metrics.h"
-#include "walrus/node/admin/survey.h"
+#include "walrus/node/admin/partition_metrics.h"
 #include "walrus/node/admin/thread_metrics.h"
 #include "walrus/node/memory/memory_report.h"
 
@@ -140,67 +140,6 @@ void add_syncs(const broker::SyncTimes::Totals& syncs, Exposition& out) {
             "Number of durable writes and fsync calls that failed.", syncs.errors);
 }
 
-void add_topics(const Survey& survey, Exposition& out) {
-    const auto each = [&](std::string_view name, std::string_view help, const auto& value) {
-        out.family(name, kGauge, help);
-        for (const Survey::Topic& topic : survey.topics())
-            for (const broker::PartitionInfo& info : topic.partitions)
-                out.sample({{"topic", topic.name}, {"partition", std::to_string(info.index)}},
-                           value(info));
-    };
-    using Info = broker::PartitionInfo;
-    each("walrus_topic_start_offset",
-         "Log start offset of the partition: the offset of the oldest retained record.",
-         [](const Info& info) { return info.log_start_offset.value; });
-    each("walrus_topic_end_offset",
-         "High watermark of the partition: the offset after the last readable record.",
-         [](const Info& info) { return info.high_watermark.value; });
-    each("walrus_topic_size_bytes", "Bytes of retained records in the partition.",
-         [](const Info& info) { return info.size_bytes; });
-}
-
-struct GroupLag {
-    std::string group;
-    std::uint64_t most = 0;
-    std::uint64_t sum = 0;
-    std::uint64_t last_commit_ms = 0;
-};
-
-void add_groups(Survey& survey, std::uint64_t now_ms, Exposition& out) {
-    out.family("walrus_consumer_lag_records", kGauge,
-               "Lag of a consumer group in a partition: the number of records after the group's "
-               "committed offset.");
-    std::vector<GroupLag> groups;
-    for (const broker::GroupOffset& offset : survey.take_offsets()) {
-        const broker::OffsetCommit& commit = offset.commit;
-        if (groups.empty() || groups.back().group != offset.group)
-            groups.push_back({.group = offset.group});
-        GroupLag& group = groups.back();
-        group.last_commit_ms = std::max(group.last_commit_ms, commit.committed.commit_time_ms);
-        const broker::PartitionInfo* partition = survey.find(commit.topic, commit.partition);
-        if (partition == nullptr) continue;
-        const std::uint64_t lag = broker::lag(commit.committed.offset, *partition);
-        out.sample({{"group", offset.group},
-                    {"topic", commit.topic},
-                    {"partition", std::to_string(commit.partition)}},
-                   lag);
-        group.most = std::max(group.most, lag);
-        group.sum += lag;
-    }
-    out.family("walrus_consumer_lag_max", kGauge,
-               "Largest lag of a consumer group in any one partition, in records.");
-    for (const GroupLag& group : groups) out.sample({{"group", group.group}}, group.most);
-    out.family("walrus_consumer_lag_sum", kGauge,
-               "Total lag of a consumer group over all its partitions, in records.");
-    for (const GroupLag& group : groups) out.sample({{"group", group.group}}, group.sum);
-    out.family("walrus_consumer_idle_seconds", kGauge,
-               "Seconds since a consumer group last committed an offset.");
-    for (const GroupLag& group : groups) {
-        const std::uint64_t idle_ms = now_ms - std::min(now_ms, group.last_commit_ms);
-        out.sample({{"group", group.group}}, static_cast<double>(idle_ms) / 1000);
-    }
-}
-
 // The released metrics have the label "door", and call the text listener "client".  A second label
 // would change the identity of their series, so the label "listener" comes with new metric names.
 void add_listeners(const AdminSource& source, Exposition& out) {
@@ -293,20 +232,23 @@ void add_process(Exposition& out) {
             "Maximum number of file descriptors that the process may open.", process.max_fds);
 }
 
+// The first part has the series of the broker, and the other parts are those of `partitions_`.
 class MetricsPage final : public AdminPage {
 public:
     explicit MetricsPage(const AdminSource& source)
         : source_(source),
           cluster_(source.cluster->page(ClusterPage::kMetrics)),
-          survey_(source, Survey::Extent::kTopicsAndGroups) {}
+          partitions_(partition_metrics_page(source)) {}
 
+    void prepare(const std::function<void()>& done) override {
+        cluster_ == nullptr ? partitions_->prepare(done) : done();
+    }
     bool gather() override {
+        if (cluster_ == nullptr) return false;
         if (is_counting_) {
             is_counting_ = cluster_->gather();
             return true;
         }
-        if (survey_.gather()) return true;
-        now_ms_ = source_.loop->wall_ms();
         add_node(source_, head_);
         add_limit_metrics(limit_usage(source_), head_);
         add_produce(source_.broker->counters(), head_);
@@ -316,7 +258,7 @@ public:
         if (const auto* const shares = source_.broker->share_groups())
             add_share_groups(*shares, head_);
         add_logs(source_.cluster->logs(), head_);
-        if (source_.syncs != nullptr) add_syncs(source_.syncs->totals(), middle_);
+        if (source_.syncs != nullptr) add_syncs(source_.syncs->totals(), tail_);
         add_listeners(source_, tail_);
         add_clients(source_, tail_);
         add_memory_metrics(source_, tail_);
@@ -324,24 +266,21 @@ public:
     }
 
     Result<std::string> write() override {
-        std::string text = head_.take();
-        const Result<std::string> cluster = cluster_->write();
+        if (cluster_ == nullptr) return partitions_->write();
+        const Result<std::string> cluster = std::exchange(cluster_, nullptr)->write();
         if (!cluster) return cluster.error();
-        text += *cluster;
-        add_topics(survey_, middle_);
-        add_groups(survey_, now_ms_, middle_);
         add_process(tail_);
-        return text + middle_.take() + tail_.take();
+        return head_.take() + *cluster + tail_.take();
     }
+    bool has_next_part() const override { return partitions_->has_next_part(); }
+    std::size_t held_bytes() const override { return partitions_->held_bytes(); }
 
 private:
     const AdminSource& source_;
-    const AdminPagePtr cluster_;
+    AdminPagePtr cluster_;  // It is null after the first part.
+    const AdminPagePtr partitions_;
     bool is_counting_ = true;
-    Survey survey_;
-    std::uint64_t now_ms_ = 0;
     Exposition head_;
-    Exposition middle_;
     Exposition tail_;
 };
 

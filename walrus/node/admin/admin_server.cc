@@ -37,6 +37,8 @@ constexpr const char* kStopping = "the broker is shutting down";
 constexpr std::uint64_t kLivenessNs = 1'000'000'000;
 constexpr std::uint64_t kMaxMessages = 1000;
 constexpr std::uint64_t kMaxTraced = 200;
+// A page is sent in pieces of about this size.  A smaller page has a Content-Length header.
+constexpr std::size_t kStreamPieceBytes = std::size_t{256} << 10;
 
 // What the loop answers; it may come when nobody waits any more.
 class Answer {
@@ -77,11 +79,11 @@ broker::StatusCallback report_to(const AnswerPtr& answer) {
     };
 }
 
-// Lets the page gather for a turn of the loop, and then for the next.
+// Gathers the page's next part, whose text becomes the answer.
 void gather(net::Loop& loop, const AnswerPtr& answer, const std::shared_ptr<AdminPage>& page) {
-    if (answer->is_over()) return;
-    if (!page->gather()) return answer->set([page] { return page->write(); });
-    loop.post([&loop, answer, page] { gather(loop, answer, page); });
+    gather_part(
+        loop, page, [answer] { return !answer->is_over(); },
+        [answer, page] { answer->set([page] { return page->write(); }); });
 }
 
 void refuse(HttpResponse& response, int status, std::string_view why) {
@@ -113,10 +115,10 @@ bool is_same(std::string_view given, std::string_view wanted) {
 HttpQueue classify(std::string_view method, std::string_view path) {
     if (path == "/livez") return HttpQueue::kLiveness;
     if (path == "/readyz" || path == "/healthz") return HttpQueue::kReadiness;
-    const bool needs_metadata = method == "POST" || path.starts_with("/v1/topic") ||
-                                path == "/v1/groups" || path == "/v1/segments" ||
-                                path == kAccessPath || path.starts_with("/v1/nodes/") ||
-                                path.starts_with("/v1/checkpoints");
+    const bool needs_metadata =
+        method == "POST" || path.starts_with("/v1/topic") || path == "/v1/groups" ||
+        path == "/v1/cursors" || path == "/v1/segments" || path == kAccessPath ||
+        path.starts_with("/v1/nodes/") || path.starts_with("/v1/checkpoints");
     return needs_metadata ? HttpQueue::kAfterStartup : HttpQueue::kGeneral;
 }
 
@@ -157,8 +159,19 @@ private:
     // False: the response says why.
     bool admit(const HttpRequest& request, HttpResponse& response);
     void get(const char* path, const char* type, Make make);
-    void get_page(const char* path, const char* type, MakePage make);
     void get_page(const char* path, ClusterPage which);
+    // Serves a listing with the query parameters `limit` and `group`.
+    void get_listing(const char* path,
+                     AdminPagePtr (*make)(const AdminSource&, const ListingQuery&));
+    // Responds with `prefix` and the page.  The response is streamed if the page is large.
+    void send_page(HttpResponse& response, const char* type, const MakePage& make,
+                   std::string prefix = {});
+    // Returns the page's next parts, up to about kStreamPieceBytes.  Creates the page if it is
+    // null.
+    Result<HttpBodyPart> read_piece(const std::shared_ptr<std::shared_ptr<AdminPage>>& page,
+                                    const MakePage& make);
+    // Runs `ask` on the event loop, and waits for the text.  kClosed: the loop did not respond.
+    Result<std::string> await(const Ask& ask);
     void ask(HttpResponse& response, const char* type, const Ask& ask);
     void route_operations();
     void route_access();
@@ -211,12 +224,11 @@ void HttpServer::leave_loop() {
     for (const auto& answer : waiting_) answer->set(written(Error{Errc::kClosed, kStopping}));
 }
 
-// Lets the loop make the answer, waits for it and writes it.
-void HttpServer::ask(HttpResponse& response, const char* type, const Ask& ask) {
+Result<std::string> HttpServer::await(const Ask& ask) {
     const auto answer = std::make_shared<Answer>();
     {
         const std::scoped_lock lock(mutex_);
-        if (has_left_) return refuse(response, 503, kStopping);
+        if (has_left_) return Error{Errc::kClosed, kStopping};
         waiting_.insert(answer);
     }
     source_->loop->post([answer, ask, source = source_, alive_until_ns = alive_until_ns_] {
@@ -229,11 +241,46 @@ void HttpServer::ask(HttpResponse& response, const char* type, const Ask& ask) {
         waiting_.erase(answer);
     }
     if (!writing)
-        return refuse(response, 503,
-                      "the broker's event loop did not respond within 5 seconds; try again");
-    Result<std::string> text = (*writing)();
+        return Error{Errc::kClosed,
+                     "the broker's event loop did not respond within 5 seconds; try again"};
+    try {
+        return (*writing)();
+    } catch (const std::exception&) {  // For example, from the JSON library.
+        return Error{Errc::kIo, std::string(generic_error(500))};
+    }
+}
+
+void HttpServer::ask(HttpResponse& response, const char* type, const Ask& ask) {
+    Result<std::string> text = await(ask);
     if (!text) return refuse(response, status_of(text.error().code), text.error().message);
     response.set_content(*std::move(text), type);
+}
+
+Result<HttpBodyPart> HttpServer::read_piece(const std::shared_ptr<std::shared_ptr<AdminPage>>& page,
+                                            const MakePage& make) {
+    HttpBodyPart piece;
+    while (!piece.is_last && piece.text.size() < kStreamPieceBytes) {
+        const auto text = await([page, make](const AdminSource& source, const AnswerPtr& answer) {
+            if (*page == nullptr) *page = make(source);
+            gather(*source.loop, answer, *page);
+        });
+        if (!text) return text.error();
+        piece.text += *text;
+        piece.is_last = !(*page)->has_next_part();
+        piece.held_bytes = (*page)->held_bytes();
+    }
+    return piece;
+}
+
+void HttpServer::send_page(HttpResponse& response, const char* type, const MakePage& make,
+                           std::string prefix) {
+    const auto page = std::make_shared<std::shared_ptr<AdminPage>>();
+    const Result<HttpBodyPart> first = read_piece(page, make);
+    if (!first) return refuse(response, status_of(first.error().code), first.error().message);
+    response.set_content(std::move(prefix) + first->text, type);
+    if (first->is_last) return;
+    response.next_part = [this, page, make] { return read_piece(page, make); };
+    response.held_bytes = first->held_bytes;
 }
 
 void HttpServer::get(const char* path, const char* type, Make make) {
@@ -245,26 +292,33 @@ void HttpServer::get(const char* path, const char* type, Make make) {
                 });
 }
 
-void HttpServer::get_page(const char* path, const char* type, MakePage make) {
-    router_.get(path,
-                [this, type, make = std::move(make)](const HttpRequest&, HttpResponse& response) {
-                    ask(response, type, [make](const AdminSource& source, const AnswerPtr& answer) {
-                        gather(*source.loop, answer, make(source));
-                    });
-                });
+void HttpServer::get_page(const char* path, ClusterPage which) {
+    router_.get(path, [this, which](const HttpRequest&, HttpResponse& response) {
+        send_page(response, kJson,
+                  [which](const AdminSource& source) { return source.cluster->page(which); });
+    });
 }
 
-void HttpServer::get_page(const char* path, ClusterPage which) {
-    get_page(path, kJson,
-             [which](const AdminSource& source) { return source.cluster->page(which); });
+void HttpServer::get_listing(const char* path,
+                             AdminPagePtr (*make)(const AdminSource&, const ListingQuery&)) {
+    router_.get(path, [this, make](const HttpRequest& request, HttpResponse& response) {
+        ListingQuery query;
+        if (!read_number(request, "limit", query.limit, response)) return;
+        if (request.has_param("group")) query.group = request.param("group");
+        send_page(response, kJson,
+                  [make, query](const AdminSource& source) { return make(source, query); });
+    });
 }
 
 void HttpServer::route() {
     router_.get("/metrics",
                 [this](const HttpRequest&, HttpResponse& response) { metrics(response); });
     get("/v1/node", kJson, node_json);
-    get_page("/v1/topics", kJson, topics_page);
-    get_page("/v1/groups", kJson, groups_page);
+    get_listing("/v1/topics", topics_page);
+    get_listing("/v1/groups", groups_page);
+    get_listing("/v1/cursors", [](const AdminSource& source, const ListingQuery& query) {
+        return groups_page(source, {.limit = query.limit, .group = ""});
+    });
     get_page("/v1/cluster", ClusterPage::kCluster);
     get_page("/v1/nodes", ClusterPage::kNodes);
     get_page("/v1/segments", ClusterPage::kSegments);
@@ -286,9 +340,8 @@ void HttpServer::route() {
     });
     router_.get("/v1/topics/*", [this](const HttpRequest& request, HttpResponse& response) {
         const std::string topic = request.wildcards[0];
-        ask(response, kJson, [topic](const AdminSource& source, const AnswerPtr& answer) {
-            answer->set(topic_json(source, topic));
-        });
+        send_page(response, kJson,
+                  [topic](const AdminSource& source) { return topic_page(source, topic); });
     });
     router_.get("/v1/topics/*/messages",
                 [this](const HttpRequest& request, HttpResponse& response) {
@@ -476,10 +529,6 @@ void HttpServer::liveness(HttpResponse& response) {
 }
 
 void HttpServer::metrics(HttpResponse& response) {
-    ask(response, kExposition, [](const AdminSource& source, const AnswerPtr& answer) {
-        gather(*source.loop, answer, metrics_page(source));
-    });
-    if (response.status != 200) return;
     Exposition out;
     out.one("walrus_admin_connections", kGauge, "Number of open connections at the admin listener.",
             http_.open_connections());
@@ -487,7 +536,7 @@ void HttpServer::metrics(HttpResponse& response) {
             "Number of admin connections that were closed to stay within admin_max_connections, "
             "the buffer limit or the open file limit.",
             http_.evicted_connections());
-    response.body += out.take();
+    send_page(response, kExposition, metrics_page, out.take());
 }
 
 void HttpServer::health(const HttpRequest& request, HttpResponse& response) {

@@ -43,7 +43,8 @@ public:
     void histogram(std::string_view name, std::string_view help,
                    const broker::LatencyHistogram& histogram);
 
-    std::string take() { return std::move(text_); }
+    // Returns the text since the last call.  Further samples may continue the last family.
+    std::string take() { return std::exchange(text_, {}); }
 
 private:
     void add_name(const Labels& labels, std::string_view suffix);

@@ -43,7 +43,10 @@ std::shared_ptr<HttpExchange> HttpConnection::advance(std::uint64_t now_ms) {
                 if (exchange_ != nullptr) return exchange_;
                 break;
             case State::kProcessing: has_progress = take_response(now_ms); break;
-            case State::kWriting: has_progress = write_response(now_ms); break;
+            case State::kWriting:
+                has_progress = write_response(now_ms);
+                if (exchange_ != nullptr) return exchange_;
+                break;
             case State::kLingering: has_progress = linger(); break;
         }
     }
@@ -54,6 +57,7 @@ std::shared_ptr<HttpExchange> HttpConnection::advance(std::uint64_t now_ms) {
 void HttpConnection::close() {
     if (is_closed()) return;
     tls_.reset();
+    stream_.reset();
     exchange_.reset();  // A worker skips a queued exchange that has no connection.
     ::close(std::exchange(socket_, -1));
 }
@@ -69,7 +73,8 @@ bool HttpConnection::is_due(std::uint64_t now_ms) const {
 }
 
 std::size_t HttpConnection::buffered_bytes() const {
-    return input_.size() + output_.size() + (exchange_ != nullptr ? exchange_->request.size() : 0);
+    return input_.size() + output_.size() + stream_bytes_ +
+           (exchange_ != nullptr ? exchange_->request.size() : 0);
 }
 
 void HttpConnection::enter(State state, std::uint64_t now_ms, std::uint64_t timeout_ms) {
@@ -152,6 +157,8 @@ bool HttpConnection::take_response(std::uint64_t now_ms) {
     if (!exchange_->is_done) return false;
     output_ = std::move(exchange_->response);
     closes_after_output_ = exchange_->closes_connection;
+    stream_ = std::move(exchange_->stream);
+    stream_bytes_ = stream_ == nullptr ? 0 : stream_->held_bytes();
     exchange_.reset();
     enter(State::kWriting, now_ms, kTransferTimeoutMs);
     return true;
@@ -162,6 +169,13 @@ bool HttpConnection::write_response(std::uint64_t now_ms) {
     if (unsent.empty()) {
         std::string().swap(output_);  // Frees a large response.
         sent_bytes_ = 0;
+        if (stream_ != nullptr) {
+            exchange_ = std::make_shared<HttpExchange>();
+            exchange_->stream = std::move(stream_);
+            exchange_->closes_connection = closes_after_output_;
+            enter(State::kProcessing, now_ms, 0);
+            return true;
+        }
         enter(State::kReading, now_ms, input_.empty() ? kIdleTimeoutMs : kTransferTimeoutMs);
         if (closes_after_output_) begin_lingering(now_ms);
         return true;

@@ -9,11 +9,13 @@
 
 #include "walrus/net/tls/tls_context.h"
 #include "walrus/net/tls/tls_stream.h"
+#include "walrus/node/admin/http_body_stream.h"
 #include "walrus/node/admin/http_framer.h"
 
 namespace walrus::node {
 
 // One request and its response.  A worker thread fills in the response and then sets `is_done`.
+// Each further part of a streamed response has an exchange of its own, without a request.
 struct HttpExchange {
     std::string request;  // Complete, as received.
     std::string peer_address;
@@ -22,6 +24,7 @@ struct HttpExchange {
     bool is_health_check = false;
 
     std::string response;
+    std::unique_ptr<HttpBodyStream> stream;  // It is set while further parts follow.
     bool closes_connection = false;
     std::atomic<bool> is_done = false;
 };
@@ -40,7 +43,7 @@ public:
     HttpConnection(const HttpConnection&) = delete;
     HttpConnection& operator=(const HttpConnection&) = delete;
 
-    // Reads and writes as far as the socket allows.  Returns a request that has become complete, or
+    // Reads and writes as far as the socket allows.  Returns an exchange that needs a worker, or
     // null.  The connection then reads nothing until that exchange is done and its response is
     // sent.
     std::shared_ptr<HttpExchange> advance(std::uint64_t now_ms);
@@ -97,6 +100,8 @@ private:
     std::string output_;
     std::size_t sent_bytes_ = 0;  // Of output_.
     bool closes_after_output_ = false;
+    std::unique_ptr<HttpBodyStream> stream_;  // It has the parts that follow output_.
+    std::size_t stream_bytes_ = 0;  // The memory of the stream, also while a worker has it.
 };
 
 }  // namespace walrus::node

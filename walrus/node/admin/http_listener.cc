@@ -61,6 +61,15 @@ std::uint16_t bound_port(int socket) {
     return ntohs(address.sin6_port);
 }
 
+void continue_stream(HttpExchange& exchange) {
+    Result<std::string> bytes = exchange.stream->next();
+    if (!bytes || exchange.stream->is_finished()) exchange.stream.reset();
+    if (bytes)
+        exchange.response = *std::move(bytes);
+    else
+        exchange.closes_connection = true;
+}
+
 }  // namespace
 
 HttpListener::HttpListener(std::uint32_t max_connections, std::size_t max_buffered_bytes,
@@ -289,18 +298,24 @@ void HttpListener::run_worker(WorkQueue& queue) {
 }
 
 void HttpListener::process(HttpExchange& exchange) {
+    if (exchange.stream != nullptr) return continue_stream(exchange);
     HttpRequest request = parse_http_request(exchange.request);
     request.peer_address = exchange.peer_address;
     request.certified_name = exchange.certified_name;
     HttpResponse response = handle_(request);
-    if (!request.wants_keep_alive) exchange.closes_connection = true;
+    if (!request.wants_keep_alive || (response.next_part && !request.accepts_chunks))
+        exchange.closes_connection = true;
     response.headers.emplace_back("Connection",
                                   exchange.closes_connection ? "close" : "keep-alive");
     if (!exchange.closes_connection)
         response.headers.emplace_back(
             "Keep-Alive", fmt::format("timeout={}", HttpConnection::kIdleTimeoutMs / 1000));
-    exchange.response =
-        encode_http_response(request, std::move(response), system_clock().wall_ms());
+    const std::uint64_t wall_ms = system_clock().wall_ms();
+    if (response.next_part) {
+        exchange.stream = std::make_unique<HttpBodyStream>(request, std::move(response), wall_ms);
+        return continue_stream(exchange);
+    }
+    exchange.response = encode_http_response(request, std::move(response), wall_ms);
 }
 
 }  // namespace walrus::node

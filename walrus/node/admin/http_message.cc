@@ -76,6 +76,7 @@ int interpret_request(HttpParts parts, HttpRequest& request) {
         add_params(request.body, request);
     }
     const std::string connection = request.header("Connection");
+    request.accepts_chunks = version == "HTTP/1.1";
     request.wants_keep_alive = version == "HTTP/1.1" ? !lists_token(connection, "close")
                                                      : lists_token(connection, "keep-alive");
     return 0;
@@ -137,22 +138,32 @@ HttpRequest parse_http_request(std::string_view bytes) {
     return request;
 }
 
+bool should_compress(const HttpRequest& request, const HttpResponse& response) {
+    const std::string& type = response.content_type;
+    return (type.starts_with("text/") || type == "application/json") &&
+           lists_token(request.header("Accept-Encoding"), "gzip");
+}
+
+std::string encode_http_head(const HttpResponse& response, std::string_view framing,
+                             std::uint64_t wall_ms) {
+    std::string bytes = fmt::format("HTTP/1.1 {} {}\r\nDate: {}\r\n{}", response.status,
+                                    reason_phrase(response.status), http_date(wall_ms), framing);
+    for (const auto& [name, value] : response.headers)
+        bytes += fmt::format("{}: {}\r\n", name, value);
+    if (!response.content_type.empty())
+        bytes += fmt::format("Content-Type: {}\r\n", response.content_type);
+    return bytes + "\r\n";
+}
+
 std::string encode_http_response(const HttpRequest& request, HttpResponse response,
                                  std::uint64_t wall_ms) {
-    const std::string& type = response.content_type;
-    if (!type.empty()) response.headers.emplace_back("Content-Type", type);
-    if ((type.starts_with("text/") || type == "application/json") &&
-        lists_token(request.header("Accept-Encoding"), "gzip")) {
+    if (should_compress(request, response)) {
         response.body = records::compress(records::Compression::kGzip,
                                           as_bytes(std::string_view(response.body)));
         response.headers.emplace_back("Content-Encoding", "gzip");
     }
-    std::string bytes =
-        fmt::format("HTTP/1.1 {} {}\r\nDate: {}\r\nContent-Length: {}\r\n", response.status,
-                    reason_phrase(response.status), http_date(wall_ms), response.body.size());
-    for (const auto& [name, value] : response.headers)
-        bytes += fmt::format("{}: {}\r\n", name, value);
-    bytes += "\r\n";
+    std::string bytes = encode_http_head(
+        response, fmt::format("Content-Length: {}\r\n", response.body.size()), wall_ms);
     if (request.method != "HEAD") bytes += response.body;
     return bytes;
 }

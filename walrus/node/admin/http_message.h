@@ -5,12 +5,15 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
+
+#include "walrus/base/result.h"
 
 namespace walrus::node {
 
@@ -26,6 +29,7 @@ struct HttpRequest {
     HttpHeaders headers;
     std::string body;
     bool wants_keep_alive = false;
+    bool accepts_chunks = false;  // The client speaks HTTP/1.1.
 
     // Set by the listener.
     std::string peer_address;
@@ -43,11 +47,20 @@ struct HttpRequest {
     std::string header(std::string_view name) const;
 };
 
+struct HttpBodyPart {
+    std::string text;
+    bool is_last = false;
+    std::size_t held_bytes = 0;  // The source of the parts keeps this much memory until the next.
+};
+
 struct HttpResponse {
     int status = 200;
     HttpHeaders headers;
     std::string content_type;
     std::string body;
+    // If this is set, `body` is only the first part (http_body_stream.h).  It runs on a worker.
+    std::function<Result<HttpBodyPart>()> next_part;
+    std::size_t held_bytes = 0;  // As in HttpBodyPart.
 
     void set_content(std::string content, std::string_view type) {
         body = std::move(content);
@@ -57,6 +70,12 @@ struct HttpResponse {
 
 // Parses the bytes that HttpFramer found to be one request.
 HttpRequest parse_http_request(std::string_view bytes);
+
+// Returns true if the body is text and the client accepts gzip.
+bool should_compress(const HttpRequest& request, const HttpResponse& response);
+// Encodes the status line and the headers.  `framing` is the header line that delimits the body.
+std::string encode_http_head(const HttpResponse& response, std::string_view framing,
+                             std::uint64_t wall_ms);
 
 // Encodes the response to `request`.  Compresses text if the client accepts gzip, and omits the
 // body for HEAD.  `wall_ms` is the time for the Date header.

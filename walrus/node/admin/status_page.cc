@@ -79,7 +79,7 @@ constexpr std::string_view kPage = R"html(<!doctype html>
   </p>
 </main>
 <script>
-  const period = 2000, kept = 60;
+  const period = 2000, kept = 60, maxRows = 1000;
   const $ = id => document.getElementById(id);
   const number = n => Math.round(n).toLocaleString("en");
   const bytes = n => {
@@ -158,41 +158,47 @@ constexpr std::string_view kPage = R"html(<!doctype html>
       (node.topics === undefined ? "" : card("topics", number(node.topics),
         `<span class="dim">${number(node.partitions)} partitions</span>`));
   }
-  function showTopics(topics, seconds) {
+  const figure = (n, format = number) => n === null ? "unknown" : format(n);
+  function showRows(table, rows, listing) {
+    if (listing.truncated) rows.push(row([`only the first ${number(maxRows)} rows are shown`]));
+    $(table).replaceChildren(...(rows.length ? rows : [row([listing.error || "none"])]));
+  }
+  function showTopics(listing, seconds) {
     const rows = [], seen = {};
-    for (const topic of topics)
+    for (const topic of listing.topics || [])
       for (const p of topic.partitions) {
         const key = topic.name + "/" + p.partition, end = p.high_watermark;
+        const known = end !== null;
         const speed = key in ends ? Math.max(0, (end - ends[key]) / seconds) : 0;
-        seen[key] = end;
+        if (known) seen[key] = end;
         rows.push(row([link(topic.name, "/v1/topics/" + encodeURIComponent(topic.name)),
-          p.partition, number(p.log_start_offset), number(end),
-          number(end - p.log_start_offset), number(speed), bytes(p.size_bytes)]));
+          p.partition, number(p.log_start_offset), figure(end),
+          figure(known ? end - p.log_start_offset : null), figure(known ? speed : null),
+          figure(p.size_bytes, bytes)]));
       }
     ends = seen;
-    $("topics").replaceChildren(...(rows.length ? rows : [row(["none"])]));
+    showRows("topics", rows, listing);
   }
-  function showGroups(groups) {
+  function showGroups(listing) {
     const rows = [];
-    for (const group of groups)
+    for (const group of listing.groups || [])
       for (const o of group.offsets)
         rows.push(row([group.group || "(text protocol)", o.topic, o.partition, number(o.offset),
-          o.high_watermark === undefined ? "-" : number(o.high_watermark),
-          o.lag === undefined ? "-" : number(o.lag)]));
-    $("groups").replaceChildren(...(rows.length ? rows : [row(["none"])]));
+          figure(o.high_watermark), figure(o.lag)]));
+    showRows("groups", rows, listing);
   }
 
   let last = 0;
   async function refresh() {
     try {
       const get = path => fetch(path).then(r => r.json());
-      const [node, topics, groups] =
-        await Promise.all(["/v1/node", "/v1/topics", "/v1/groups"].map(get));
+      const [node, topics, groups] = await Promise.all(
+        ["/v1/node", `/v1/topics?limit=${maxRows}`, `/v1/groups?limit=${maxRows}`].map(get));
       const now = performance.now(), seconds = last ? (now - last) / 1000 : period / 1000;
       last = now;
       showNode(node, seconds);
-      showTopics(topics.topics, seconds);
-      showGroups(groups.groups);
+      showTopics(topics, seconds);
+      showGroups(groups);
     } catch (error) {
       $("state").textContent = "unreachable";
       $("state").className = "state bad";

@@ -1,68 +1,105 @@
 #include "walrus/node/admin/survey.h"
 
 #include <algorithm>
-#include <iterator>
 #include <tuple>
 #include <utility>
 
 namespace walrus::node {
 namespace {
 
-// Of one turn of the loop: less than a millisecond.
-constexpr std::size_t kPerTurn = 500;
+// A slice takes the event loop about a millisecond.
+constexpr std::size_t kRowsPerSlice = 500;
+
+broker::TopicPartition place_of_row(const PartitionRow& row) {
+    return {row.topic, row.info.index};
+}
+broker::TopicPartition place_of_row(const OffsetRow& row) {
+    return {row.commit.topic, row.commit.partition};
+}
 
 }  // namespace
 
-Survey::Survey(const AdminSource& source, Extent extent)
-    : broker_(*source.broker), store_(*source.offsets), has_offsets_(extent == Extent::kTopics) {}
-
-// What was read is told before how far the partitions reach, so that nobody is ahead of them.
-bool Survey::gather() {
-    if (!has_offsets_) return gather_offsets();
-    if (std::exchange(has_names_, true)) return gather_partitions();
-    for (std::string& name : broker_.topic_names()) topics_.push_back({std::move(name)});
-    return !topics_.empty();
+void Survey::open(const Done& done) {
+    if (std::exchange(is_open_, true)) return done();
+    broker_.open_end_reader([this, done](std::shared_ptr<broker::EndReader> reader) {
+        ends_ = std::move(reader);
+        done();
+    });
 }
 
-bool Survey::gather_offsets() {
-    std::vector<broker::GroupOffset> slice;
-    for (std::size_t pieces = 0; pieces < kPerTurn && slice.size() < kPerTurn && !has_offsets_;
-         ++pieces)
-        has_offsets_ = !store_.next_offsets(offsets_at_, slice);
-    std::ranges::move(slice, std::back_inserter(offsets_));
-    return true;
+template <class Row>
+void Survey::add_ends(std::vector<Row>& rows, const Done& done) {
+    if (!is_current()) return done();
+    std::vector<broker::TopicPartition> places;
+    places.reserve(rows.size());
+    for (const Row& row : rows) places.push_back(place_of_row(row));
+    ends_->read(places, [&rows, done](const broker::EndReader::Ends& ends) {
+        for (std::size_t i = 0; i < rows.size(); ++i) rows[i].end = ends[i];
+        done();
+    });
 }
 
-bool Survey::gather_partitions() {
-    std::size_t left = kPerTurn;
-    for (; next_ < topics_.size(); ++next_) {
-        Topic& topic = topics_[next_];
-        for (;;) {
-            if (left-- == 0) return true;
-            const auto index = static_cast<std::int32_t>(topic.partitions.size());
-            const broker::PartitionView* const partition = broker_.find(topic.name, index);
-            if (partition == nullptr) break;
-            topic.partitions.push_back(partition->info());
+void Survey::read_partitions(const Done& done) {
+    open([this, done] {
+        slice_partitions();
+        add_ends(partitions_, done);
+    });
+}
+
+void Survey::slice_partitions() {
+    if (!has_next_slice_) {
+        topics_ = broker_.topic_names();
+        next_topic_ = topic_bytes_ = 0;
+        for (const std::string& name : topics_) topic_bytes_ += sizeof(std::string) + name.size();
+    }
+    partitions_.clear();
+    for (std::size_t step = 0; step < 2 * kRowsPerSlice && partitions_.size() < kRowsPerSlice &&
+                               next_topic_ < topics_.size();
+         ++step) {
+        const std::string& topic = topics_[next_topic_];
+        if (const broker::PartitionView* const partition = broker_.find(topic, next_partition_)) {
+            partitions_.push_back({topic, partition->info()});
+            ++next_partition_;
+        } else {
+            ++next_topic_;
+            next_partition_ = 0;
         }
     }
-    // Those that were deleted meanwhile.
-    std::erase_if(topics_, [](const Topic& topic) { return topic.partitions.empty(); });
-    return false;
+    has_next_slice_ = next_topic_ < topics_.size();
 }
 
-std::deque<broker::GroupOffset> Survey::take_offsets() {
-    const auto key = [](const broker::GroupOffset& offset) {
-        return std::tie(offset.group, offset.commit.topic, offset.commit.partition);
+// The offsets are read before the ends, so that no consumer seems to be ahead of its partition.
+void Survey::read_offsets(const std::optional<std::string>& only_group, const Done& done) {
+    open([this, only_group, done] {
+        if (is_current()) slice_offsets(only_group);
+        add_ends(offsets_, done);
+    });
+}
+
+void Survey::slice_offsets(const std::optional<std::string>& only_group) {
+    if (!has_next_slice_) next_group_ = only_group.value_or("");
+    offsets_.clear();
+    for (std::size_t pages = 0;
+         pages < kRowsPerSlice && offsets_.size() < kRowsPerSlice && next_group_; ++pages) {
+        const std::string group = *next_group_;
+        std::vector<broker::OffsetCommit> page;
+        const auto next = store_.read_page(group, next_position_, page);
+        for (broker::OffsetCommit& commit : page) {
+            std::string().swap(commit.committed.metadata);
+            offsets_.push_back({group, std::move(commit)});
+        }
+        next_position_ = next.value_or(0);
+        if (!next) next_group_ = only_group ? std::nullopt : store_.group_after(group);
+    }
+    has_next_slice_ = next_group_.has_value();
+}
+
+std::vector<OffsetRow> Survey::take_offsets() {
+    const auto key = [](const OffsetRow& row) {
+        return std::tie(row.group, row.commit.topic, row.commit.partition);
     };
     if (!std::ranges::is_sorted(offsets_, {}, key)) std::ranges::sort(offsets_, {}, key);
     return std::move(offsets_);
-}
-
-const broker::PartitionInfo* Survey::find(std::string_view topic, std::int32_t partition) const {
-    const auto found = std::ranges::lower_bound(topics_, topic, {}, &Topic::name);
-    if (found == topics_.end() || found->name != topic || partition < 0) return nullptr;
-    const auto index = static_cast<std::size_t>(partition);
-    return index < found->partitions.size() ? &found->partitions[index] : nullptr;
 }
 
 }  // namespace walrus::node

@@ -1,7 +1,6 @@
 // What a member of a cluster knows of it, as JSON.
 #include <fmt/format.h>
 
-#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -122,20 +121,22 @@ public:
             segments_.emplace_back(topic.name, topic.id, segment);
             return 1U;
         };
-        return cursor_.advance(member_.state().data(), kSegmentsPerTurn, visit);
+        has_next_part_ = cursor_.advance(member_.state().data(), kSegmentsPerTurn, visit);
+        return false;
     }
     Result<std::string> write() override {
-        JsonList segments("segments");
-        for (const auto& [topic, id, segment] : segments_)
-            segments.add(segment_json(topic, id, segment));
-        return segments.take();
+        for (const auto& [topic, id, segment] : std::exchange(segments_, {}))
+            list_.add(segment_json(topic, id, segment));
+        return has_next_part_ ? list_.take_part() : list_.take();
     }
+    bool has_next_part() const override { return has_next_part_; }
 
 private:
     const member::ClusterMember& member_;
     cluster::SegmentCursor cursor_;
-    // A vector would move all segments in one step when it grows.
-    std::deque<std::tuple<std::string, cluster::TopicId, cluster::Segment>> segments_;
+    std::vector<std::tuple<std::string, cluster::TopicId, cluster::Segment>> segments_;
+    JsonList list_{"segments"};
+    bool has_next_part_ = false;
 };
 
 class StopPage final : public AdminPage {

@@ -80,6 +80,9 @@ public:
                          std::function<void(bool)> done) override {
         real_->confirm_leaders(std::move(leaders), std::move(done));
     }
+    void open_end_reader(std::function<void(std::shared_ptr<broker::EndReader>)> done) override {
+        real_->open_end_reader(std::move(done));
+    }
     std::vector<std::string> topic_names() const override { return real_->topic_names(); }
     broker::TopicUuid topic_uuid(std::string_view topic) const override {
         return real_->topic_uuid(topic);

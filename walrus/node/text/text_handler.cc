@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "walrus/broker/partition/end_reader.h"
 #include "walrus/node/access/pace.h"
 #include "walrus/node/text/text_reply.h"
 #include "walrus/protocol/text_error.h"
@@ -192,9 +193,19 @@ void TextService::get(std::string_view topic, net::ReplySlot slot) {
 
 void TextService::state(std::string_view topic, net::ReplySlot slot) {
     ++counters_.states;
-    const auto description = broker_.describe(topic);
-    if (!description) return slot.send(unknown_topic_reply(topic));
-    slot.send(protocol::encode_text_frame(state_document(*description)));
+    const auto reply = [&broker = broker_, name = std::string(topic),
+                        shared = std::make_shared<net::ReplySlot>(std::move(slot))](
+                           const broker::EndReader::Ends& ends) {
+        const auto description = broker.describe(name);
+        if (!description) return shared->send(unknown_topic_reply(name));
+        const std::optional<broker::PartitionEnd>& end = ends.front();
+        shared->send(protocol::encode_text_frame(
+            state_document(*description, end ? std::optional(end->high_watermark) : std::nullopt)));
+    };
+    broker_.open_end_reader(
+        [reply, name = std::string(topic)](const std::shared_ptr<broker::EndReader>& reader) {
+            reader == nullptr ? reply({std::nullopt}) : reader->read({{name, 0}}, reply);
+        });
 }
 
 }  // namespace walrus::node

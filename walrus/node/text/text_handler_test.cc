@@ -90,7 +90,6 @@ TEST(TextReply, TheStateOfAClustersTopicNamesItsSegments) {
     broker::TopicDescription topic;
     broker::PartitionInfo partition{.leader = 3, .leader_epoch = 2};
     partition.in_sync = {3, 1};
-    partition.high_watermark = Offset{12};
     partition.segments = {{.number = 1,
                            .epoch = 20,
                            .state = "sealed",
@@ -104,7 +103,8 @@ TEST(TextReply, TheStateOfAClustersTopicNamesItsSegments) {
                            .replicas = {1, 3},
                            .base_offset = Offset{10}}};
     topic.partitions = {partition};
-    EXPECT_EQ(state_document(topic),
+    EXPECT_TRUE(state_document(topic, {}).ends_with(R"("high_watermark":null})"));
+    EXPECT_EQ(state_document(topic, Offset{12}),
               R"({"current_segment":2,"leader_node":3,"last_sealed_entry_offset":10,)"
               R"("sealed_segments":{"1":10},"segment_leaders":{"1":2,"2":3},)"
               R"("segment_state":"open","segment_replicas":{"1":[1,2,3],"2":[1,3]},)"

@@ -71,7 +71,8 @@ std::uint64_t current_segment(const broker::PartitionInfo& partition) {
 namespace {
 
 // What upstream tells of a cluster's topic: the counts of what is sealed, and who led what.
-void add_segments(const broker::PartitionInfo& partition, Json& state) {
+void add_segments(const broker::PartitionInfo& partition, std::optional<Offset> high_watermark,
+                  Json& state) {
     Json replicas = Json::object();
     Json epochs = Json::object();
     for (const broker::SegmentInfo& segment : partition.segments) {
@@ -86,7 +87,9 @@ void add_segments(const broker::PartitionInfo& partition, Json& state) {
     state["segment_replicas"] = std::move(replicas);
     state["segment_epochs"] = std::move(epochs);
     state["in_sync"] = partition.in_sync;
-    state["high_watermark"] = partition.high_watermark.value;
+    // A segment may have been sealed since the leader reported the high watermark.
+    const Offset base = partition.segments.back().base_offset;
+    state["high_watermark"] = high_watermark ? Json(std::max(*high_watermark, base).value) : Json();
 }
 
 // Of the log of metadata, as this node sees it.  Indexes carry the present term: older ones are not
@@ -127,7 +130,8 @@ Json raft_metrics(const broker::ClusterDescription& cluster, const broker::Metad
 
 }  // namespace
 
-std::string state_document(const broker::TopicDescription& topic) {
+std::string state_document(const broker::TopicDescription& topic,
+                           std::optional<Offset> high_watermark) {
     const broker::PartitionInfo& partition = topic.partitions.front();
     const std::uint64_t segment = current_segment(partition);
     Json state = {
@@ -138,7 +142,7 @@ std::string state_document(const broker::TopicDescription& topic) {
     if (partition.segments.empty())
         state["segment_leaders"][std::to_string(segment)] = partition.leader;
     else
-        add_segments(partition, state);
+        add_segments(partition, high_watermark, state);
     return dump(state, -1);
 }
 

@@ -2,6 +2,7 @@
 // of STATE and METRICS with upstream's fields.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -23,7 +24,8 @@ std::string read_error_reply(std::string_view topic, const Error& error);
 std::uint64_t current_segment(const broker::PartitionInfo& partition);
 
 // JSON: of a topic, in one line; of this node, indented.
-std::string state_document(const broker::TopicDescription& topic);
+std::string state_document(const broker::TopicDescription& topic,
+                           std::optional<Offset> high_watermark);
 std::string metrics_document(const broker::ClusterDescription& cluster);
 
 }  // namespace walrus::node
