@@ -141,20 +141,28 @@ private:
 
 class StopPage final : public AdminPage {
 public:
-    StopPage(const member::ClusterMember& member, cluster::NodeId node, SharedFlag may_stop)
-        : member_(member),
-          node_(node),
-          may_stop_(std::move(may_stop)),
-          is_lost_(member.controller() == cluster::kNobody),
-          is_fenced_(member.health().is_fenced()),
-          sick_(member.health_report().sick()),
-          check_(member.state(), member.metadata_facts().voters, node, member.health().disks()) {}
+    StopPage(member::ClusterMember& member, cluster::NodeId node, SharedFlag may_stop)
+        : member_(member), node_(node), may_stop_(std::move(may_stop)) {}
 
+    // Old metadata could count a replica that has since been recorded as incomplete.
+    void prepare(const std::function<void()>& done) override {
+        const auto begin = [this, done](bool is_current) {
+            is_lost_ = !is_current;
+            is_fenced_ = member_.health().is_fenced();
+            sick_ = member_.health_report().sick();
+            check_.emplace(member_.state(), member_.metadata_facts().voters, node_,
+                           member_.health().disks());
+            done();
+        };
+        if (member_.controller() == cluster::kNobody || member_.health().is_fenced())
+            return begin(member_.controller() != cluster::kNobody);
+        member_.read_barrier([begin](const Status& status) { begin(status.has_value()); });
+    }
     bool gather() override {
         const cluster::Node* const node = member_.state().node(node_);
         is_known_ = node != nullptr && node->state != cluster::NodeState::kRemoved;
         is_down_ = is_known_ && node->state == cluster::NodeState::kDown;
-        if (is_known_ && !is_lost_ && check_.go_on()) return true;
+        if (is_known_ && !is_lost_ && check_->go_on()) return true;
         verdict_ = decide();
         return false;
     }
@@ -165,7 +173,7 @@ private:
     Result<std::string> decide() {
         if (!is_known_)
             return Error{Errc::kNotFound, "the cluster has no broker " + std::to_string(node_)};
-        std::vector<std::string> reasons = check_.reasons();
+        std::vector<std::string> reasons = check_->reasons();
         for (const cluster::NodeId follower : member_.lagging_followers()) {
             const cluster::Node* const lagging = member_.state().node(follower);
             if (follower == node_ || lagging == nullptr || !lagging->serves()) continue;
@@ -190,19 +198,19 @@ private:
         return json_document({{"node_id", node_},
                               {"may_stop", reasons.empty()},
                               {"reasons", reasons},
-                              {"notes", check_.notes()}});
+                              {"notes", check_->notes()}});
     }
 
     Result<std::string> verdict_ = std::string();
-    const member::ClusterMember& member_;
+    member::ClusterMember& member_;
     const cluster::NodeId node_;
     const SharedFlag may_stop_;
-    const bool is_lost_;
-    const bool is_fenced_;
-    const std::map<cluster::NodeId, std::string> sick_;
+    bool is_lost_ = false;
+    bool is_fenced_ = false;
+    std::map<cluster::NodeId, std::string> sick_;
     bool is_known_ = false;
     bool is_down_ = false;
-    StopCheck check_;
+    std::optional<StopCheck> check_;
 };
 
 }  // namespace
