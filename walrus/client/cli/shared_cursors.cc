@@ -21,7 +21,7 @@ constexpr std::size_t kMaxReplyBytes = 256 << 20;
 
 Error unexpected(const Context& context) {
     return {Errc::kIo,
-            context.admin_address + ": unexpected response from the admin API to GET /v1/cursors"};
+            context.admin_address + ": unexpected response from the admin API to GET /v1/groups"};
 }
 
 // Moves the cursor forward to `offset`, which is safe to repeat.  Returns false if the broker is
@@ -79,9 +79,7 @@ Status read_past(const Context& context, const std::string& topic, std::int64_t 
 }  // namespace
 
 Result<std::vector<backup::SharedCursor>> read_shared_cursors(const Context& context) {
-    auto answer = context.get("/v1/cursors");
-    // A backup before an upgrade reaches a broker of release 0.6.0, which lacks that route.
-    if (answer && answer->status == 404) answer = context.get("/v1/groups");
+    const auto answer = context.get("/v1/groups?group=");  // The cursors form the group "".
     if (!answer) return answer.error();
     const Json json = Json::parse(answer->body, nullptr, false);
     if (answer->status != 200 && json.is_object() && json.contains("error") &&

@@ -115,10 +115,10 @@ bool is_same(std::string_view given, std::string_view wanted) {
 HttpQueue classify(std::string_view method, std::string_view path) {
     if (path == "/livez") return HttpQueue::kLiveness;
     if (path == "/readyz" || path == "/healthz") return HttpQueue::kReadiness;
-    const bool needs_metadata =
-        method == "POST" || path.starts_with("/v1/topic") || path == "/v1/groups" ||
-        path == "/v1/cursors" || path == "/v1/segments" || path == kAccessPath ||
-        path.starts_with("/v1/nodes/") || path.starts_with("/v1/checkpoints");
+    const bool needs_metadata = method == "POST" || path.starts_with("/v1/topic") ||
+                                path == "/v1/groups" || path == "/v1/segments" ||
+                                path == kAccessPath || path.starts_with("/v1/nodes/") ||
+                                path.starts_with("/v1/checkpoints");
     return needs_metadata ? HttpQueue::kAfterStartup : HttpQueue::kGeneral;
 }
 
@@ -316,9 +316,6 @@ void HttpServer::route() {
     get("/v1/node", kJson, node_json);
     get_listing("/v1/topics", topics_page);
     get_listing("/v1/groups", groups_page);
-    get_listing("/v1/cursors", [](const AdminSource& source, const ListingQuery& query) {
-        return groups_page(source, {.limit = query.limit, .group = ""});
-    });
     get_page("/v1/cluster", ClusterPage::kCluster);
     get_page("/v1/nodes", ClusterPage::kNodes);
     get_page("/v1/segments", ClusterPage::kSegments);

@@ -36,8 +36,7 @@ inline std::string_view generic_error(int status) {
         case 404:
             return "no such endpoint; the GET endpoints are /, /livez, /readyz, /metrics, "
                    "/v1/node, /v1/topics, /v1/topics/TOPIC, /v1/topics/TOPIC/messages, /v1/groups, "
-                   "/v1/cursors, /v1/cluster, /v1/cluster/version, /v1/nodes, /v1/segments, "
-                   "/v1/may-stop, "
+                   "/v1/cluster, /v1/cluster/version, /v1/nodes, /v1/segments, /v1/may-stop, "
                    "/v1/object-store, /v1/checkpoints, /v1/topic-warnings, /v1/trace, /v1/config "
                    "and /v1/version";
         case 413:

@@ -21,7 +21,7 @@ struct ListingQuery {
 AdminPagePtr topics_page(const AdminSource& source, const ListingQuery& query = {});
 // GET /v1/topics/TOPIC.  Fails with kNotFound.
 AdminPagePtr topic_page(const AdminSource& source, std::string topic);
-// GET /v1/groups and /v1/cursors.  Fails with kClosed if the committed offsets may be outdated.
+// GET /v1/groups.  Fails with kClosed if the committed offsets may be outdated.
 AdminPagePtr groups_page(const AdminSource& source, const ListingQuery& query = {});
 
 }  // namespace walrus::node
