@@ -105,7 +105,7 @@ walrus_room(broker
           groups/large_groups_test.cc groups/offset_expiry_test.cc
           groups/migration/protocol_change_test.cc transactions/epoch_bump_test.cc
           topics/topics_test.cc topics/topic_admin_test.cc topics/topic_updater_test.cc
-          topics/requested_configs_test.cc
+          topics/requested_configs_test.cc groups/metadata_limit_test.cc
           shards/shards_test.cc
           ${remote_tests}
           share/share_test.cc groups/group_operations_test.cc cluster_notebook_test.cc

@@ -1,8 +1,12 @@
 #include "walrus/broker/groups/offset_writer.h"
 
+#include <fmt/format.h>
+
 #include <utility>
 
+#include "walrus/base/log.h"
 #include "walrus/broker/outcomes.h"
+#include "walrus/cluster/metadata/metadata_size.h"
 
 namespace walrus::broker {
 namespace {
@@ -86,8 +90,22 @@ OffsetWriter::Part OffsetWriter::dequeue(std::uint64_t turn) {
     return part;
 }
 
+Status OffsetWriter::check_memory(const cluster::GroupOffsetChanges& changes) {
+    const cluster::ClusterData& data = core_.state().data();
+    // Most commits replace offsets, and need no search while the limit is far away.
+    if (cluster::metadata_bytes(data) < limit_bytes_ / 2) return {};
+    const Status fits = cluster::check_growth_fits(
+        data, cluster::growth_of_offsets(data, changes.group, changes.commits));
+    if (fits) return {};
+    const std::string message = fmt::format("cannot commit offsets of consumer group '{:.200}': {}",
+                                            changes.group, fits.error().message);
+    if (log_limiter_.is_due("metadata limit", core_.loop.now_ms())) log(LogLevel::kWarn, message);
+    return Error{fits.error().code, message};
+}
+
 void OffsetWriter::flush() {
     if (is_in_flight_ || queued_.empty() || core_.member == nullptr) return;
+    limit_bytes_ = cluster::metadata_limit_bytes(core_.state().data());
     cluster::ChangeOffsets command;
     Completions completions;
     std::size_t size_bytes = 0;
@@ -98,6 +116,12 @@ void OffsetWriter::flush() {
             return false;
         size_bytes = total_bytes;
         Part part = dequeue(turn);
+        if (Status fits = check_memory(part.changes); !fits) {
+            core_.later([completion = part.completion, fits = std::move(fits)] {
+                end_part(*completion, fits);
+            });
+            return true;
+        }
         if (part.changes.guard.empty()) part.changes.observed_index = core_.state().applied_index();
         command.groups.push_back(std::move(part.changes));
         completions.push_back(std::move(part.completion));
@@ -108,6 +132,7 @@ void OffsetWriter::flush() {
     const std::size_t limit_bytes = size_bytes + kSmallChangesBytes;
     while (!queued_.empty() && add(by_size_.begin()->second, limit_bytes)) {
     }
+    if (completions.empty()) return;
     is_in_flight_ = true;
     core_.cluster_member->propose_in_term(
         core_.cluster_member->controller_term(), std::move(command),

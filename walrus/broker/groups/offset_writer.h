@@ -17,6 +17,7 @@
 
 #include "walrus/broker/core.h"
 #include "walrus/broker/types.h"
+#include "walrus/net/seldom.h"
 
 namespace walrus::broker {
 
@@ -24,7 +25,8 @@ namespace walrus::broker {
 //
 // A change that fits into one command is atomic.  A larger change is split, and an error then means
 // that at least one part has failed.  kBusy: an offset was changed concurrently.  kFenced: the
-// coordinator has changed.  kTimeout: the outcome is unknown.
+// coordinator has changed.  kTimeout: the outcome is unknown.  kResourceExhausted: the metadata is
+// at its limit.
 class OffsetWriter {
 public:
     explicit OffsetWriter(MainCore& core) : core_(core) {}
@@ -57,6 +59,8 @@ private:
     void schedule(Queues::iterator queue);
     // Removes and returns the part that has this turn.
     Part dequeue(std::uint64_t turn);
+    // Fails with kResourceExhausted if the changes would exceed the metadata limit.
+    Status check_memory(const cluster::GroupOffsetChanges& changes);
     // Proposes the next command, unless one is in flight.
     void flush();
     void on_result(const Completions& completions, const Result<cluster::CommandResult>& result);
@@ -69,6 +73,8 @@ private:
     std::set<std::pair<std::size_t, std::uint64_t>> by_size_;  // The part's size and its turn.
     std::uint64_t last_turn_ = 0;
     bool is_in_flight_ = false;
+    std::uint64_t limit_bytes_ = 0;  // The metadata limit when the latest command was built.
+    net::Seldom log_limiter_;
 };
 
 }  // namespace walrus::broker

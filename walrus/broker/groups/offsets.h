@@ -52,7 +52,6 @@ public:
     std::vector<std::string> groups() const override;
     std::optional<std::string> group_after(std::string_view after) const override;
     bool has_pending_offsets(std::string_view group) const override;
-    // A page of one group is a piece.
     void forget_group(std::string_view group, StatusCallback done) override;
     void forget_offsets(std::string_view group, std::vector<TopicPartition> places,
                         StatusCallback done) override;

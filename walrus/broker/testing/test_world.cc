@@ -85,6 +85,7 @@ void World::start(cluster::NodeId id) {
     Node& node = nodes_.at(id);
     node.transport = network_.attach(id, node.options.peer_address);
     node.options.shards = shards;
+    node.options.metadata_limit_bytes = metadata_limit_bytes;
     node.options.max_cluster_version = max_cluster_version;
     ClusterBrokerOptions options = broker_options;
     if (options.remote != nullptr) {

@@ -9,6 +9,7 @@
 #include "walrus/broker/topics/start_offsets.h"
 #include "walrus/broker/topics/topic_config_table.h"
 #include "walrus/cluster/metadata/leader_rotation.h"
+#include "walrus/cluster/metadata/metadata_size.h"
 #include "walrus/cluster/metadata/segment_list.h"
 #include "walrus/cluster/metadata/topics/partition_config.h"
 
@@ -27,6 +28,10 @@ Status check_partition_limit(const cluster::ClusterData& data, std::string_view 
                              std::size_t added) {
     const std::size_t present = data.topics.size() + data.reserved_partitions;
     const std::size_t limit = cluster::max_partitions(data);
+    if (const Status fits = cluster::check_growth_fits(data, cluster::growth_of_partitions(added));
+        !fits && present + added <= limit)
+        return Error{fits.error().code, fmt::format("cannot add {} partitions to topic '{}': {}",
+                                                    added, topic, fits.error().message)};
     if (present + added <= limit) return {};
     return Error{
         Errc::kResourceExhausted,

@@ -37,6 +37,8 @@ Error coordinator_changed() {
 void log_full_budget(const cluster::ClusterState& state, const std::string& name) {
     const cluster::NoteBudget budget =
         cluster::note_budget(state, cluster::NoteKind::kTransactions);
+    // Otherwise, the metadata limit has rejected the change, and the member has logged that.
+    if (budget.used_bytes + cluster::kMaxNoteBytes < budget.limit_bytes) return;
     log(LogLevel::kWarn,
         fmt::format("cannot store the transaction of transactional id '{}': the cluster metadata "
                     "has {} of the {} bytes that transactions may use; the client retries until "

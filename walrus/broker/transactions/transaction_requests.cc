@@ -9,6 +9,7 @@
 #include "walrus/broker/notes.h"
 #include "walrus/broker/outcomes.h"
 #include "walrus/broker/transactions/transaction_coordinator.h"
+#include "walrus/cluster/metadata/metadata_size.h"
 
 namespace walrus::broker {
 
@@ -71,6 +72,17 @@ void TransactionCoordinator::add_offsets(const Transactor& who, const std::strin
                            .offset = committed.offset,
                            .note = note_of(committed)});
         keys.emplace_back(group, topic->id);
+    }
+    // The end of a transaction stores its offsets whatever the limit, so a new group waits here.
+    const cluster::ClusterData& data = core_.state().data();
+    if (!data.group_index.groups().contains(group)) {
+        const Status fits = cluster::check_growth_fits(
+            data, {commits.size() * cluster::GroupIndex::offset_bytes(group, {})});
+        if (!fits && log_limiter_.is_due("metadata limit", core_.loop.now_ms()))
+            log(LogLevel::kWarn,
+                fmt::format("cannot add offsets of consumer group '{:.200}' to a transaction: {}",
+                            group, fits.error().message));
+        if (!fits) return done(ErrorCode::kCoordinatorNotAvailable, {});
     }
     auto rule = [this, who, group, adds_group, commits = std::move(commits)](
                     Transaction& transaction, cluster::ProducerId) mutable {

@@ -6,6 +6,7 @@
 #include "walrus/broker/mutants.h"
 #include "walrus/broker/notes.h"
 #include "walrus/broker/transactions/transaction.h"
+#include "walrus/cluster/metadata/metadata_size.h"
 #include "walrus/cluster/metadata/note_budget.h"
 
 namespace walrus::broker {
@@ -71,7 +72,15 @@ void TransactionalIds::removed(std::string_view name, cluster::ProducerId produc
 
 std::uint64_t TransactionalIds::max_bytes(const cluster::ClusterState& state) const {
     const bool has_own_budget = state.cluster_version() >= cluster::kClusterVersion3;
-    return std::min(max_bytes_, has_own_budget ? kMaxIdBytes : kMaxSharedIdBytes);
+    return std::min({max_bytes_, has_own_budget ? kMaxIdBytes : kMaxSharedIdBytes,
+                     cluster::metadata_limit_bytes(state.data()) / 4});
+}
+
+// The ids' bytes and the overhead of their two entries each get a quarter of the metadata limit.
+// Old ids are thus evicted before new ids or consumer groups are rejected.
+std::uint64_t TransactionalIds::max_count(const cluster::ClusterState& state) const {
+    return std::min(max_ids_, cluster::metadata_limit_bytes(state.data()) / 4 /
+                                  (2 * cluster::kEntryOverheadBytes));
 }
 
 std::uint64_t TransactionalIds::limit_bytes(const cluster::ClusterState& state) const {
@@ -82,16 +91,17 @@ std::uint64_t TransactionalIds::limit_bytes(const cluster::ClusterState& state) 
 }
 
 bool TransactionalIds::request_space(const cluster::ClusterState& state) {
-    if (!is_loaded() || (count_ < max_ids_ && bytes_ < limit_bytes(state))) return true;
+    if (!is_loaded() || (count_ < max_count(state) && bytes_ < limit_bytes(state))) return true;
     needs_space_ = true;
     return false;
 }
 
 // Exactly `max_ids` ids are all kept.  An id beyond that number evicts up to a slice, so that the
 // next new ids do not have to wait.
-std::uint64_t TransactionalIds::target_count() const {
-    if (count_ + (needs_space_ ? 1 : 0) <= max_ids_) return max_ids_;
-    return minus_or_zero(max_ids_, std::clamp<std::uint64_t>(max_ids_ / 32, 1, kSliceIds));
+std::uint64_t TransactionalIds::target_count(const cluster::ClusterState& state) const {
+    const std::uint64_t max_ids = max_count(state);
+    if (count_ + (needs_space_ ? 1 : 0) <= max_ids) return max_ids;
+    return minus_or_zero(max_ids, std::clamp<std::uint64_t>(max_ids / 32, 1, kSliceIds));
 }
 
 // Eviction starts below the limit, so that a request for a new id seldom has to wait for it.
@@ -108,7 +118,7 @@ bool TransactionalIds::is_expired(const Candidate& candidate, std::uint64_t wall
 
 bool TransactionalIds::has_work(const cluster::ClusterState& state, std::uint64_t wall_ms) const {
     return is_loaded() && has_candidates() &&
-           (count_ > target_count() || bytes_ >= target_bytes(state) ||
+           (count_ > target_count(state) || bytes_ >= target_bytes(state) ||
             is_expired(oldest_first_.top(), wall_ms));
 }
 
@@ -117,7 +127,7 @@ std::vector<TransactionalIds::Removal> TransactionalIds::take_removable(
     const std::function<bool(const std::string&)>& is_in_use) {
     std::vector<Removal> removals;
     const std::uint64_t target = target_bytes(state);
-    const std::uint64_t excess_ids = minus_or_zero(count_, target_count());
+    const std::uint64_t excess_ids = minus_or_zero(count_, target_count(state));
     std::uint64_t bytes_left = bytes_;
     for (std::size_t examined = 0; examined < kSliceIds && has_candidates(); ++examined) {
         const Candidate oldest = oldest_first_.top();

@@ -79,7 +79,9 @@ private:
     // Returns the size above which ids are evicted.
     std::uint64_t target_bytes(const cluster::ClusterState& state) const;
     // Returns the number of ids above which ids are evicted.
-    std::uint64_t target_count() const;
+    std::uint64_t target_count(const cluster::ClusterState& state) const;
+    // Returns the number of ids that max_transactional_ids and the metadata limit allow.
+    std::uint64_t max_count(const cluster::ClusterState& state) const;
     // Returns true if load_slice() has passed the id.
     bool is_counted(std::string_view name) const { return !next_to_load_ || name < *next_to_load_; }
     bool is_expired(const Candidate& candidate, std::uint64_t wall_ms) const;

@@ -141,7 +141,13 @@ std::uint64_t ClusterMember::controller_term() const {
 
 void ClusterMember::propose_in_term(std::uint64_t term, cluster::CommandBody body,
                                     ProposeCallback done) {
-    impl_->proposals_->add(std::move(body), impl_->proposal_deadline_ms(), std::move(done), term);
+    if (impl_->fits_into_memory(body))
+        impl_->proposals_->add(std::move(body), impl_->proposal_deadline_ms(), std::move(done),
+                               term);
+    else
+        impl_->answers_.emplace_back([done = std::move(done)] {
+            done(cluster::CommandResult{.outcome = cluster::Outcome::kLimit});
+        });
     (*impl_->wake_)();
 }
 

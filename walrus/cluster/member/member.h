@@ -55,6 +55,7 @@ struct MemberOptions {
     std::string text_address;
     std::string kafka_address;
     std::string rack = {};
+    std::uint64_t metadata_limit_bytes = UINT64_MAX;  // See metadata/metadata_size.h.
 
     std::uint64_t tick_ms = 50;  // Of Raft and of the segments.
     std::uint32_t election_ticks = 10;

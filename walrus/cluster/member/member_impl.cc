@@ -1,5 +1,7 @@
 #include "walrus/cluster/member/member_impl.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <span>
 #include <utility>
@@ -7,6 +9,7 @@
 #include "walrus/base/log.h"
 #include "walrus/cluster/member/channels.h"
 #include "walrus/cluster/member/settings.h"
+#include "walrus/cluster/metadata/metadata_size.h"
 #include "walrus/cluster/metadata/racks.h"
 #include "walrus/env/shortage_env.h"
 
@@ -303,6 +306,7 @@ void ClusterMember::Impl::tick() {
     state_.reclaim_deleted_offsets(kOffsetsReclaimedPerTick);
     if (ticks_ % kRegisterTicks == 1) {
         announce_rack();
+        announce_metadata_limit();
         register_self();
     }
     turn();
@@ -513,6 +517,26 @@ void ClusterMember::Impl::announce_rack() {
     if (cluster::rack_of(state_.data(), options_.id) == options_.rack) return;
     proposals_->add(cluster::announce_rack(options_.id, options_.rack),
                     loop_.now_ms() + options_.propose_timeout_ms, [](const auto&) {});
+}
+
+void ClusterMember::Impl::announce_metadata_limit() {
+    if (auto command =
+            cluster::announce_metadata_limit(state_, options_.id, options_.metadata_limit_bytes))
+        proposals_->add(*std::move(command), loop_.now_ms() + options_.propose_timeout_ms,
+                        [](const auto&) {});
+}
+
+bool ClusterMember::Impl::fits_into_memory(const cluster::CommandBody& body) {
+    const auto* const set = std::get_if<cluster::SetNotes>(&body);
+    const auto* const settle = std::get_if<cluster::Settle>(&body);
+    if (set == nullptr && settle == nullptr) return true;
+    const std::vector<cluster::Note>& changes = set != nullptr ? set->notes : settle->notes;
+    const Status fits = cluster::check_growth_fits(
+        state_.data(), cluster::growth_of_entries(state_.data(), changes));
+    if (!fits && log_limiter_.is_due("metadata limit", loop_.now_ms()))
+        log(LogLevel::kWarn, fmt::format("cannot store the metadata entry '{:.200}': {}",
+                                         changes.front().name, fits.error().message));
+    return fits.has_value();
 }
 
 // Registers this run until the state says so.

@@ -33,6 +33,7 @@
 #include "walrus/cluster/member/version_upgrade.h"
 #include "walrus/cluster/member/wake.h"
 #include "walrus/cluster/segments/repair/rate_meter.h"
+#include "walrus/net/seldom.h"
 
 namespace walrus::member {
 
@@ -86,6 +87,9 @@ private:
     void propose_registration();
     // Stores this broker's rack if the metadata has another one.
     void announce_rack();
+    void announce_metadata_limit();
+    // Returns false, and logs the cause, if the command's entries would exceed the metadata limit.
+    bool fits_into_memory(const cluster::CommandBody& body);
     // Gives a new cluster the version that its first broker was created with, then registers.
     void set_first_version();
     // Makes the member file require `version`.  Returns true once that is durable.
@@ -107,8 +111,9 @@ private:
     MemberWatcher& watcher_;
     MemberFile file_;
     bool was_alone_at_start_ = false;
-    std::map<cluster::NodeId, std::uint64_t>
-        joined_ms_;  // For brokers that joined during this run.
+    // When the brokers joined that were not in the cluster at the start of this run.
+    std::map<cluster::NodeId, std::uint64_t> joined_ms_;
+    net::Seldom log_limiter_;
     cluster::BootId boot_ = 0;
     cluster::ClusterState state_;
     Trace trace_;

@@ -5,7 +5,7 @@ set(cluster_metadata_sources
   group_index.cc note_budget.cc racks.cc partial_state.cc apply/apply_remote.cc remote_log.cc
   share_state.cc apply/apply_topic_records.cc topics/partition_config.cc
   topics/partition_names.cc topics/topic_lookup.cc removed_brokers.cc
-  disk_reports.cc topics/pin.cc apply/apply_restore.cc)
+  disk_reports.cc topics/pin.cc apply/apply_restore.cc metadata_size.cc)
 
 walrus_room(cluster_metadata
   HEADERS leader_rotation.h reassignment.h segment_list.h sparse_segment.h
@@ -16,8 +16,10 @@ walrus_room(cluster_metadata
           output_status.h entry_classes.h removed_brokers.h topics/damage_list.h
           topics/partition_config.h topics/partition_names.h topics/topic_lookup.h
           topics/topic_record.h topics/pin.h topics/replacement_log.h slowest_cursor.h
+          metadata_size.h
   SOURCES ${cluster_metadata_sources}
   DEPS    walrus::base walrus::records
+  PRIVATE_DEPS fmt::fmt
   TESTS   cluster_state_random_test.cc cluster_state_test.cc command_codec_test.cc placement_test.cc
           group_offsets_test.cc note_budget_test.cc snapshot_codec_test.cc remote_log_test.cc
           topics/topic_record_test.cc

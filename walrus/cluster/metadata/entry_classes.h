@@ -48,6 +48,7 @@ inline constexpr auto kEntryClasses = [] {
         {"cluster/decommission/", kCluster, kInShards},
         {"cluster/group-operation", kCluster, kInShards},
         {"cluster/lowered-", kCluster, kInShards},
+        {"cluster/memory/", kCluster},
         {"cluster/object-store", kCluster, kInShards},
         {"cluster/rack/", kCluster, kInShards},
         {"cluster/topic-defaults", kCluster, kInShards},

@@ -28,11 +28,17 @@ public:
     const Groups& groups() const { return groups_; }
     // Returns the number of committed offsets in the partitions that exist.
     std::uint64_t offset_count() const { return offset_count_; }
+    // Returns the estimated memory of those offsets and of their groups.
+    std::uint64_t size_bytes() const { return size_bytes_; }
+    // Returns the estimated memory of one committed offset.
+    static std::uint64_t offset_bytes(const std::string& group, const CommitNote& note);
 
-    // Records that the command at `index` has created or changed an offset.
-    void store(const std::string& group, TopicId partition, Index index, bool is_new);
-    // Records that the command at `index` has deleted an offset.
-    void erase(const std::string& group, TopicId partition, Index index);
+    // Records that the command at `index` creates or changes an offset.  `before` is null for a new
+    // offset.
+    void store(const std::string& group, TopicId partition, Index index, const Cursor* before,
+               const CommitNote& after);
+    // Records that the command at `index` deletes an offset.
+    void erase(const std::string& group, TopicId partition, Index index, const Cursor& before);
 
     // Adds the offsets of a partition that was restored from the snapshot at `index`.
     void add_partition(const Topic& partition, Index index);
@@ -46,12 +52,18 @@ public:
     bool operator==(const GroupIndex& /*other*/) const { return true; }
 
 private:
+    // Returns the group's entry, which is created if necessary.
+    Groups::iterator entry_of(const std::string& group);
+    // Counts a change of the memory of the partition's offsets.
+    void resize(TopicId partition, std::uint64_t before_bytes, std::uint64_t after_bytes);
     // Removes the partition from the group's entry, and the entry with its last partition.
     void unlink(Groups::iterator group, TopicId partition);
 
     Groups groups_;
     std::map<TopicId, decltype(Topic::cursors)> deleted_;
     std::uint64_t offset_count_ = 0;
+    std::map<TopicId, std::uint64_t> partition_bytes_;  // The sum of offset_bytes() in each.
+    std::uint64_t size_bytes_ = 0;
 };
 
 }  // namespace walrus::cluster

@@ -53,7 +53,7 @@ if(WALRUS_BUILD_TESTS)
   walrus_target(walrus_cluster_mutants)
   target_compile_definitions(walrus_cluster_mutants PUBLIC WALRUS_CLUSTER_MUTANTS)
   target_include_directories(walrus_cluster_mutants PUBLIC ${PROJECT_SOURCE_DIR})
-  target_link_libraries(walrus_cluster_mutants PUBLIC walrus::base walrus::records)
+  target_link_libraries(walrus_cluster_mutants PUBLIC walrus::base walrus::records fmt::fmt)
 
   walrus_test(walrus_cluster_mutants_test LABEL sim
     SOURCES mutants_test.cc testing/producer_scenario.cc testing/seal_search.cc

@@ -4,6 +4,7 @@
 
 #include "walrus/broker/groups/groups.h"
 #include "walrus/broker/share/share_groups.h"
+#include "walrus/cluster/metadata/metadata_size.h"
 #include "walrus/cluster/metadata/note_budget.h"
 #include "walrus/cluster/metadata/segment_list.h"
 #include "walrus/node/access/access_store.h"
@@ -28,7 +29,7 @@ std::vector<LimitUsage> cluster_limits(const AdminSource& source) {
     const auto groups = cluster::note_budget(state, cluster::NoteKind::kGroups);
     const auto transactions = cluster::note_budget(state, cluster::NoteKind::kTransactions);
     const auto shares = cluster::note_budget(state, cluster::NoteKind::kShareGroups);
-    return {
+    std::vector<LimitUsage> limits = {
         {"topics", source.broker->counters().topics, source.config.config.max_topics,
          "delete topics or raise max_topics"},
         {"partitions", state.data().topics.size(), cluster::max_partitions(state.data()),
@@ -46,6 +47,11 @@ std::vector<LimitUsage> cluster_limits(const AdminSource& source) {
          source.guard->store()->limit_bytes(),
          "delete users, ACLs or quotas, or use prefixed ACLs"},
     };
+    if (const std::uint64_t max = cluster::metadata_limit_bytes(state.data()); max != UINT64_MAX)
+        limits.push_back({"metadata_bytes", cluster::metadata_bytes(state.data()), max,
+                          "delete consumer groups or topics, or give the brokers more memory "
+                          "(max_metadata_bytes)"});
+    return limits;
 }
 
 }  // namespace

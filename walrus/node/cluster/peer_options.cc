@@ -63,7 +63,13 @@ member::MemberOptions member_options(const StorageParts& parts, const std::strin
     options.ring_size_bytes = config.ring_size_bytes;
     options.log_file_bytes = config.log_file_bytes;
     options.sparse_files = config.is_ephemeral;
-    options.max_segment_replicas = config.max_segment_replicas;
+    options.metadata_limit_bytes =
+        config.max_metadata_bytes != 0 ? config.max_metadata_bytes : parts.memory.metadata_bytes;
+    options.max_segment_replicas =
+        config.max_segment_replicas != 0
+            ? config.max_segment_replicas
+            : std::clamp<std::uint64_t>(options.metadata_limit_bytes >> 10, 10'000,
+                                        replica_store::kDefaultMaxSegmentReplicas);
     options.read_cache = parts.read_cache;
     options.read_ahead_bytes = parts.memory.read_ahead_bytes;
     options.max_follower_lag_bytes = parts.memory.follower_lag_bytes;

@@ -136,7 +136,9 @@ struct Config {
     bool disable_io_uring = false;
     std::uint64_t ring_size_bytes = 32 << 20;
     std::uint64_t log_file_bytes = 64 << 20;
-    std::uint64_t max_segment_replicas = 2'000'000;
+    // With 0, these two follow the memory that the budget leaves.
+    std::uint64_t max_metadata_bytes = 0;
+    std::uint64_t max_segment_replicas = 0;
     std::uint32_t sort_percent = 10;
     std::uint64_t wal_rewrite_backlog_bytes = std::uint64_t{2} << 30;
     std::uint32_t workers = 2;

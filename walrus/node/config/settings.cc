@@ -199,6 +199,12 @@ std::vector<Setting> broker_settings() {
                  "whichever is lowest. Cluster metadata is not part of the budget.",
          .set = set_memory_budget,
          .show = show_memory_budget},
+        number<&C::max_metadata_bytes, 0, std::uint64_t{1} << 40>(
+            "max_metadata_bytes",
+            "Memory for the cluster's partitions, committed offsets, groups and transactional ids, "
+            "which every broker keeps. The lowest value of all brokers applies. At the limit, new "
+            "entries are rejected, while updates and deletions still work. 0 is five eighths of "
+            "the memory that memory_budget leaves."),
         {.name = "read_cache_bytes",
          .value_name = "BYTES",
          .help =
@@ -436,10 +442,11 @@ std::vector<Setting> storage_settings() {
                        "Size of each write-ahead log (WAL) file, in bytes. Must be a multiple of "
                        "4096 and at least ring_size_bytes. Fixed when a data directory is created. "
                        "Unrelated to log_file.")),
-        number<&C::max_segment_replicas, 100, 100'000'000>(
+        number<&C::max_segment_replicas, 0, 100'000'000>(
             "max_segment_replicas",
             "Maximum number of segment replicas in each data directory, per durability class. At "
-            "the limit, the broker rejects new partitions and writes that start a segment."),
+            "the limit, the broker rejects new partitions and writes that start a segment. 0 "
+            "allows one for each KiB of max_metadata_bytes, from 10,000 to 2,000,000."),
         also_named("wal_rewrite_percent",
                    number<&C::sort_percent, 0, 100>(
                        "sort_percent",
@@ -526,8 +533,7 @@ std::vector<Setting> cluster_settings() {
             "With an empty data directory, wait this many milliseconds for an existing cluster to "
             "contact this broker before creating a new cluster. This detects a lost or unmounted "
             "disk. Without seeds, a broker whose peer, Kafka and text listeners are all on "
-            "loopback "
-            "waits at most 250 ms. 0 disables the wait."),
+            "loopback waits at most 250 ms. 0 disables the wait."),
         number<&C::broker_session_timeout_ms, 500, 600'000>(
             "broker_session_timeout_ms",
             "A broker is marked down, and its partitions fail over, after it has sent no heartbeat "

@@ -108,4 +108,11 @@ BudgetSize default_memory_budget(const MemoryLimits& limits) {
     return budget;
 }
 
+std::uint64_t default_metadata_limit_bytes(const MemoryLimits& limits, std::uint64_t budget_bytes) {
+    const std::uint64_t total_bytes = 2 * default_memory_budget(limits).bytes;
+    const std::uint64_t left_bytes =
+        std::max(total_bytes - std::min(total_bytes, budget_bytes), total_bytes / 8);
+    return left_bytes / 8 * 5;
+}
+
 }  // namespace walrus::node

@@ -37,4 +37,8 @@ std::optional<std::uint64_t> read_available_memory(const std::string& root = "")
 // Of RLIMIT_AS it returns a quarter, because stacks and heaps reserve addresses that stay unused.
 BudgetSize default_memory_budget(const MemoryLimits& limits);
 
+// Returns five eighths of the memory that the budget leaves.  A broker that installs a snapshot
+// holds the metadata twice for a moment, which needs the rest and an idle part of the budget.
+std::uint64_t default_metadata_limit_bytes(const MemoryLimits& limits, std::uint64_t budget_bytes);
+
 }  // namespace walrus::node

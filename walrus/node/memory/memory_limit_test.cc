@@ -12,6 +12,13 @@
 namespace walrus::node {
 namespace {
 
+TEST(MetadataLimit, FollowsTheMemoryThatTheBudgetLeaves) {
+    const MemoryLimits limits{.physical_bytes = 64U << 24, .data_bytes = 512U << 20};
+    EXPECT_EQ(default_metadata_limit_bytes(limits, 256U << 20), 160U << 20);
+    EXPECT_EQ(default_metadata_limit_bytes(limits, 128U << 20), 240U << 20);
+    EXPECT_EQ(default_metadata_limit_bytes(limits, 1U << 30), 40U << 20);
+}
+
 class CgroupLimitTest : public ::testing::Test {
 protected:
     ~CgroupLimitTest() override { std::filesystem::remove_all(root_); }

@@ -83,6 +83,12 @@ MemoryManager::MemoryManager(net::Loop& loop, std::uint64_t configured_bytes,
     read_cache_->set_limit_bytes(plan_.read_cache_bytes);
 }
 
+FixedMemory MemoryManager::fixed() const {
+    FixedMemory sizes = size_fixed_memory(size_.bytes);
+    sizes.metadata_bytes = default_metadata_limit_bytes(limits_, size_.bytes);
+    return sizes;
+}
+
 void MemoryManager::start(Platform& platform) {
     if (limits_.address_space_bytes) limit_heap_arenas();
     trimmer_ = platform.start_workers(WorkerKind::kHeap, 1);

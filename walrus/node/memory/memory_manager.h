@@ -42,7 +42,7 @@ public:
 
     const BudgetSize& size() const { return size_; }
     const MemoryPlan& plan() const { return plan_; }
-    FixedMemory fixed() const { return size_fixed_memory(size_.bytes); }
+    FixedMemory fixed() const;
     const std::shared_ptr<net::MemoryBudget>& budget() const { return budget_; }
     // Returns null if the broker has no read cache.
     wal::ReadCache* read_cache() const { return read_cache_.get(); }

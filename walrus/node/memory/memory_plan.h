@@ -22,6 +22,8 @@ struct FixedMemory {
     std::uint64_t admin_buffer_bytes = 256 << 20;  // Requests and responses of the admin listener.
     // The limit for idempotent producers.  It is rarely approached, so nothing is reserved for it.
     std::uint64_t producer_bytes = UINT64_MAX;
+    // The default of max_metadata_bytes.  It lies outside the budget, so MemoryManager sets it.
+    std::uint64_t metadata_bytes = UINT64_MAX;
 };
 FixedMemory size_fixed_memory(std::uint64_t budget_bytes);
 

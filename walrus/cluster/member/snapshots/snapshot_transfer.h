@@ -81,8 +81,8 @@ private:
     std::optional<cluster::ClusterState> state_;  // Accepted by Raft, and not installed yet.
     raft::Index logged_index_ = 0;
     std::uint64_t received_bytes_ = 0;
-    std::uint64_t progress_ticks_ =
-        0;  // The transfer counts as advancing for this many more ticks.
+    // The transfer counts as advancing for this many more ticks.
+    std::uint64_t progress_ticks_ = 0;
 };
 
 }  // namespace walrus::member

@@ -1,5 +1,7 @@
 // Cursors: one owner at a time; but for a group's, never backwards and never beyond what exists.
 #include <algorithm>
+#include <string>
+#include <utility>
 
 #include "walrus/cluster/metadata/apply/apply.h"
 #include "walrus/cluster/metadata/mutants.h"
@@ -25,9 +27,9 @@ Outcome commit_one(ClusterData& data, Index index, const CursorCommit& commit) {
     const bool bound = !commit.anywhere;
     if (bound && commit.offset < cursor.offset && !blind) return Outcome::kStaleVersion;
     if (bound && commit.offset > offset_limit(*topic)) return Outcome::kOutOfRange;
+    data.group_index.store(commit.consumer, commit.topic, index, &cursor, commit.note);
     cursor.offset = commit.offset;
     cursor.note = commit.note;
-    data.group_index.store(commit.consumer, commit.topic, index, false);
     return Outcome::kApplied;
 }
 
@@ -64,17 +66,25 @@ void apply_offset_changes(ClusterData& data, Index index, const GroupOffsetChang
     for (const OffsetWrite& write : changes.commits) {
         Topic* const topic = find_topic(data, write.topic);
         if (topic == nullptr) continue;
-        const Cursor cursor{.offset = write.offset,
-                            .generation = index,
-                            .note = write.note,
-                            .expire_time_ms = write.expire_time_ms};
-        const bool is_new = topic->cursors.insert_or_assign(changes.group, cursor).second;
-        data.group_index.store(changes.group, write.topic, index, is_new);
+        const auto [entry, is_new] = topic->cursors.try_emplace(changes.group);
+        Cursor& cursor = entry->second;
+        data.group_index.store(changes.group, write.topic, index, is_new ? nullptr : &cursor,
+                               write.note);
+        // An assignment would keep the memory of longer metadata.
+        Cursor next{.offset = write.offset,
+                    .generation = index,
+                    .note = write.note,
+                    .expire_time_ms = write.expire_time_ms};
+        std::string().swap(cursor.note.metadata);
+        cursor = std::move(next);
     }
     for (const TopicId partition : changes.deletions) {
         Topic* const topic = find_topic(data, partition);
-        if (topic != nullptr && topic->cursors.erase(changes.group) > 0)
-            data.group_index.erase(changes.group, partition, index);
+        if (topic == nullptr) continue;
+        const auto found = topic->cursors.find(changes.group);
+        if (found == topic->cursors.end()) continue;
+        data.group_index.erase(changes.group, partition, index, found->second);
+        topic->cursors.erase(found);
     }
 }
 
@@ -114,8 +124,9 @@ CommandResult apply_body(ClusterData& data, Index index, const AcquireCursor& co
     }
     cursor.generation = index;
     cursor.owner = command.owner;
+    data.group_index.store(command.consumer, topic->id, index, exists ? &found->second : nullptr,
+                           cursor.note);
     topic->cursors[command.consumer] = cursor;
-    data.group_index.store(command.consumer, topic->id, index, !exists);
     return result;
 }
 
@@ -140,8 +151,8 @@ CommandResult apply_body(ClusterData& data, Index index, const DeleteCursor& com
     } else if (found->second.generation != command.expect_generation) {
         result.outcome = Outcome::kStaleVersion;
     } else {
+        data.group_index.erase(command.consumer, topic->id, index, found->second);
         topic->cursors.erase(found);
-        data.group_index.erase(command.consumer, topic->id, index);
     }
     return result;
 }
@@ -167,11 +178,12 @@ void settle_offsets(ClusterData& data, Index index, const std::vector<CursorComm
         if (topic == nullptr) continue;
         const auto [entry, is_new] = topic->cursors.try_emplace(commit.consumer);
         Cursor& cursor = entry->second;
+        data.group_index.store(commit.consumer, commit.topic, index, is_new ? nullptr : &cursor,
+                               commit.note);
         if (is_new || records_index) cursor.generation = index;
         cursor.offset = commit.offset;
         cursor.note = commit.note;
         cursor.expire_time_ms = 0;
-        data.group_index.store(commit.consumer, commit.topic, index, is_new);
     }
 }
 
