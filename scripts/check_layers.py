@@ -99,6 +99,7 @@ LIBRARIES = {
         *(*MAINS, "*_test.cc", "harness/*", "compare/*"),
         *("walrus/node/*", "walrus/client/*", "walrus/wal/tool/*", "walrus/objectstore/s3/*"),
         "walrus/oauth/*",
+                  "walrus/simulator/broker/*",
     ),
     "openssl/": (
         "walrus/client/connection_settings.cc",
@@ -113,7 +114,7 @@ LIBRARIES = {
     "re2": ("walrus/node/access/*", "walrus/node/kafka/*"),
     "xxh_x86dispatch": ("walrus/records/*",),
     "yaml-cpp/": ("harness/scenario/*",),
-    "zlib": ("walrus/records/*",),
+    "zlib": ("walrus/node/admin/http_body_stream.cc", "walrus/records/*"),
     "zstd": ("walrus/records/*",),
 }
 SYSTEM_HEADER = re.compile(

@@ -86,6 +86,7 @@ walrus_room(broker
           share/share_sessions.cc share/state_writer.cc
           groups/group_operations.cc share/share_operations.cc transactions/markers.cc
           leader_probe.cc partition/recompression.cc partition/end_reader.cc
+          partition/appender_transactions.cc
   DEPS    walrus::base walrus::cluster_member walrus::cluster_segments walrus::env walrus::net
           walrus::objectstore walrus::protocol walrus::records walrus::wal
   PRIVATE_DEPS fmt::fmt

@@ -18,6 +18,7 @@
 #include "walrus/net/tls/tls_hello.h"
 #include "walrus/node/admin/admin_server.h"
 #include "walrus/node/admin/limit_usage.h"
+#include "walrus/node/advertised_addresses.h"
 #include "walrus/node/cluster/client_fence.h"
 #include "walrus/node/cluster/open_storage.h"
 #include "walrus/node/config/door_settings.h"
@@ -394,20 +395,7 @@ StorageParts NodeServer::storage_parts() {
     parts.shards = config_.shards != 0 ? config_.shards
                                        : default_shards(other_loops + 1, memory_.size().bytes);
     parts.shard_loops.resize(parts.shards > 1 ? std::min(parts.shards, other_loops) : 0);
-    if (ports_.client.port != 0) {
-        // What listens on every address of this machine is found where the other nodes find it.
-        const bool is_any = ports_.client.host == "0.0.0.0" || ports_.client.host == "::";
-        const OpenPort found{is_any ? config_.advertised_raft_host() : ports_.client.host,
-                             ports_.client.port};
-        parts.text_address = found.text();
-    }
-    if (!config_.kafka_port && !listeners_.empty()) {
-        parts.kafka_address = listeners_.front().advertised;
-    } else if (ports_.kafka.port != 0) {
-        parts.kafka_port =
-            config_.kafka_advertise_port != 0 ? config_.kafka_advertise_port : ports_.kafka.port;
-        parts.kafka_address = OpenPort{config_.advertised_kafka_host(), parts.kafka_port}.text();
-    }
+    set_advertised_addresses(ports_, listeners_, parts);
     parts.coordinator_changed = [this] {
         if (kafka_ != nullptr) kafka_->groups().forget_members();
     };

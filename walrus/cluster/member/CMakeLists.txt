@@ -1,5 +1,5 @@
 walrus_room(cluster_member
-  HEADERS operations/lost_replicas.h
+  HEADERS operations/lost_replicas.h operations/seal_preview.h
           batch_limit.h joining/claims.h joining/first_member.h member.h partition_host.h trace.h
           shards/shard_link.h health/health_reporter.h scrub/scrub_types.h
           member_file.h min_in_sync_restorer.h settings.h disks/store_layout.h
@@ -22,7 +22,7 @@ walrus_room(cluster_member
           operations/unclean_sealer.cc
           operations/lost_replicas.cc
           disks/reserve_file.cc disks/space_monitor.cc joining/seed_discovery.cc
-          joining/seed_registry.cc
+          joining/seed_registry.cc member_registration.cc
   DEPS    walrus::base walrus::cluster_segments walrus::env walrus::net walrus::net_peers
           walrus::raft walrus::raft_storage
           walrus::cluster_store walrus::wal

@@ -5,8 +5,6 @@
 #include <algorithm>
 #include <atomic>
 #include <charconv>
-#include <chrono>
-#include <condition_variable>
 #include <exception>
 #include <functional>
 #include <mutex>
@@ -22,6 +20,7 @@
 #include "walrus/node/admin/http_errors.h"
 #include "walrus/node/admin/http_listener.h"
 #include "walrus/node/admin/http_router.h"
+#include "walrus/node/admin/loop_answer.h"
 #include "walrus/node/admin/status_page.h"
 #include "walrus/node/remote/object_store_routes.h"
 #include "walrus/protocol/base64.h"
@@ -31,7 +30,6 @@ namespace {
 
 constexpr const char* kJson = "application/json";
 constexpr const char* kExposition = "text/plain; version=0.0.4; charset=utf-8";
-constexpr std::chrono::seconds kPatience{5};
 constexpr const char* kStopping = "the broker is shutting down";
 // The event loop counts as alive for this long after it has run a request.
 constexpr std::uint64_t kLivenessNs = 1'000'000'000;
@@ -40,34 +38,7 @@ constexpr std::uint64_t kMaxTraced = 200;
 // A page is sent in pieces of about this size.  A smaller page has a Content-Length header.
 constexpr std::size_t kStreamPieceBytes = std::size_t{256} << 10;
 
-// What the loop answers; it may come when nobody waits any more.
-class Answer {
-public:
-    void set(Writing writing) {
-        const std::scoped_lock lock(mutex_);
-        if (!writing_) writing_ = std::move(writing);
-        answered_.notify_all();
-    }
-    // It is there, or nobody waits for it any more.
-    bool is_over() {
-        const std::scoped_lock lock(mutex_);
-        return has_left_ || writing_.has_value();
-    }
-    // Nothing: the loop is busy for too long.
-    std::optional<Writing> wait() {
-        std::unique_lock lock(mutex_);
-        answered_.wait_for(lock, kPatience, [this] { return writing_.has_value(); });
-        has_left_ = true;
-        return std::exchange(writing_, std::nullopt);
-    }
-
-private:
-    std::mutex mutex_;
-    std::condition_variable answered_;
-    std::optional<Writing> writing_;
-    bool has_left_ = false;  // Who waited.
-};
-using AnswerPtr = std::shared_ptr<Answer>;
+using AnswerPtr = std::shared_ptr<LoopAnswer>;
 
 Writing written(Result<std::string> text) {
     return [text = std::move(text)] { return text; };
@@ -225,7 +196,7 @@ void HttpServer::leave_loop() {
 }
 
 Result<std::string> HttpServer::await(const Ask& ask) {
-    const auto answer = std::make_shared<Answer>();
+    const auto answer = std::make_shared<LoopAnswer>();
     {
         const std::scoped_lock lock(mutex_);
         if (has_left_) return Error{Errc::kClosed, kStopping};

@@ -10,6 +10,7 @@
 #include "walrus/node/config/config.h"
 #include "walrus/node/config/group_settings.h"
 #include "walrus/node/config/listener_security.h"
+#include "walrus/node/config/logging_settings.h"
 #include "walrus/node/config/maintenance_settings.h"
 #include "walrus/node/config/oauth_settings.h"
 #include "walrus/node/config/object_store_settings.h"
@@ -21,23 +22,6 @@ namespace walrus::node {
 namespace {
 
 using namespace setting_kinds;
-
-std::string_view log_format_name(LogFormat format) {
-    return format == LogFormat::kJson ? "json" : "logfmt";
-}
-
-Result<LogFormat> parse_log_format(std::string_view name) {
-    if (name == "logfmt") return LogFormat::kLogfmt;
-    if (name == "json") return LogFormat::kJson;
-    return expected("logfmt or json", name);
-}
-
-Result<LogLevel> parse_log_level(std::string_view name) {
-    for (const LogLevel level :
-         {LogLevel::kDebug, LogLevel::kInfo, LogLevel::kWarn, LogLevel::kError})
-        if (name == log_level_name(level)) return level;
-    return expected("debug, info, warn or error", name);
-}
 
 std::string_view client_use_name(ClientUse use) {
     switch (use) {
@@ -555,18 +539,6 @@ std::vector<Setting> peer_tls_settings() {
                               "PEM file with the certificate authorities (CAs) that issue broker "
                               "certificates. Any holder of such a certificate can join the "
                               "cluster, so do not use the same CA for clients."),
-    };
-}
-
-std::vector<Setting> logging_settings() {
-    return {
-        text<&C::log_file>("log_file", "FILE",
-                           "Write the server log to this file instead of standard error."),
-        choice<&C::log_level, &parse_log_level, &log_level_name>(
-            "log_level", "debug|info|warn|error",
-            "Lowest severity that is written to the server log."),
-        choice<&C::log_format, &parse_log_format, &log_format_name>(
-            "log_format", "logfmt|json", "Format of the lines in the server log."),
     };
 }
 

@@ -13,8 +13,7 @@ from lib import peer_bytes
 from lib.one_and_three import SMALL
 from lib.ports import free_port
 from lib.server_case import ClusterCase
-from lib.text_client import TextClient
-from lib.waiting import PATIENCE_S, until
+from lib.waiting import PATIENCE_S
 from lib.walrusd_process import Walrusd
 
 
