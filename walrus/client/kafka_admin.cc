@@ -253,7 +253,10 @@ Status KafkaAdmin::change_topic_config(
     for (const ConfigEntry& entry : *present)
         if (!entry.is_default && entry.value) wanted[entry.name] = *entry.value;
     for (const auto& [config, value] : changes) {
-        if (std::ranges::find(*present, config, &ConfigEntry::name) == present->end())
+        // A broker accepts the replication factor as a config, but does not list it.
+        const bool sets_factor = value.has_value() && config == "walrus.replication.factor";
+        if (!sets_factor &&
+            std::ranges::find(*present, config, &ConfigEntry::name) == present->end())
             return Error{Errc::kInvalidArgument, what + ": unknown topic config " + config};
         wanted.erase(config);
         if (value) wanted[config] = *value;
