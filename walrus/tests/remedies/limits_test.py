@@ -33,6 +33,23 @@ class Capacity(RemedyCase):
         self.expect_no_finding()
         self.cli("doctor --round-trip")
 
+    def fill_the_metadata(self) -> str:
+        topic = self.create_topic("-p 24")
+        self.expect_finding("'metadata_bytes'")
+        rejected = self.cluster.first.try_run("walrus-cli topics create rejected -p 2")
+        self.assertNotEqual(rejected.returncode, 0)
+        self.assertIn("max_metadata_bytes", rejected.stderr)
+        return topic
+
+    def test_topics_are_deleted_or_max_metadata_bytes_is_raised(self) -> None:
+        cluster = self.start_cluster(max_metadata_bytes=25 * 8192)
+        self.cli(f"topics delete {self.fill_the_metadata()}")
+        self.expect_no_finding("'metadata_bytes'")
+        self.fill_the_metadata()
+        cluster.roll(max_metadata_bytes=100 * 8192)
+        self.expect_no_finding("'metadata_bytes'")
+        self.create_topic("-p 2")
+
     def fill_with_segments(self):
         topic = self.create_topic("-c walrus.segment.records=1 -c walrus.leader.rotation=off")
         self.ask_leader(topic, lambda client: [client.produce(topic, records()) for _ in range(50)],
