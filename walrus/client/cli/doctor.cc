@@ -213,6 +213,7 @@ private:
         Json brokers = Json::parse(nodes ? nodes->body : "", nullptr, false);
         check_brokers(brokers);
         if (is_ready) check_corruption(brokers);
+        if (is_ready) check_replicas();
         check_racks(brokers);
         check_cluster_space(brokers);
         check_cluster_version();
@@ -309,6 +310,18 @@ private:
                             id.dump()),
                 {{"node_id", id}});
         }
+    }
+
+    // Reports the segments that have fewer complete replicas than their replication factor.
+    void check_replicas() {
+        const auto response = context_.get("/v1/cluster");
+        const Json cluster = Json::parse(response ? response->body : "", nullptr, false);
+        if (!cluster.is_object() || cluster.value("under_replicated_segments", 0) == 0) return;
+        add("health", Verdict::kWarning,
+            fmt::format("{} segments are under-replicated; see `walrus-cli cluster segments`, and "
+                        "ask `walrus-cli cluster may-stop` before you stop a broker",
+                        field_text(cluster, "under_replicated_segments")),
+            {{"under_replicated_segments", cluster["under_replicated_segments"]}});
     }
 
     // Reports whether the cluster survives the loss of a rack, if any broker has a rack.
