@@ -93,7 +93,8 @@ TEST_F(PowerFailureTest, ASealedSegmentThatVanishedEverywhereIsGivenUp) {
     ASSERT_EQ(partition(1).first().length, 2U);
     restart_lone_broker_after_power_cut();
     EXPECT_EQ(members_.append(topic_, "next"), Offset{4});
-    EXPECT_EQ(partition(1).first().lost_records, 2U);
+    // The broker reports its short replicas of sealed segments every 2.5 s.
+    EXPECT_TRUE(members_.run_until([&] { return partition(1).first().lost_records == 2; }, 3'000));
 }
 
 TEST_F(PowerFailureTest, ASealedSegmentWaitsForTheOnlyReplicaThatStillHasIt) {

@@ -118,6 +118,7 @@ TEST_F(MetadataLogTest, ABrokerThatLoadsASnapshotIsNotCalledSick) {
         set_entry(leader, i, 20'000);
         ASSERT_TRUE(wait_for_results());
     }
+    ASSERT_TRUE(members_.run_until([&] { return facts(leader).snapshot_bytes > 3'500'000; }));
     // The controller reads each chunk in a job, so the transfer takes several seconds.
     *job_ms = 300;
     ASSERT_TRUE(members_.start(lagging));

@@ -8,6 +8,7 @@
 
 #include "walrus/cluster/metadata/cluster_state.h"
 #include "walrus/cluster/metadata/snapshot_codec.h"
+#include "walrus/cluster/metadata/topics/partition_config.h"
 #include "walrus/cluster/store/copy_index.h"
 #include "walrus/records/producer_table.h"
 
@@ -15,7 +16,7 @@ namespace walrus::node {
 namespace {
 
 using ::testing::ElementsAre;
-using ::testing::IsEmpty;
+using ::testing::Pair;
 
 constexpr cluster::ReplicaId kSelf{3, 77};
 
@@ -126,7 +127,8 @@ TEST_F(AdoptionTest, AClassThatNobodySetIsNoSetting) {
     node_.topics.back().configs = {{"walrus.durability", "process", true}};
     node_.topics.back().durability = wal::DurabilityClass::kProcess;
     const cluster::ClusterState state = this->state();
-    EXPECT_THAT(state.find_topic("usual")->config.settings, IsEmpty());
+    EXPECT_THAT(state.find_topic("usual")->config.settings,
+                ElementsAre(Pair(cluster::kTargetFactorSetting, "3")));
     EXPECT_EQ(state.find_topic("other")->config.settings.at("walrus.durability"), "process");
 }
 
