@@ -22,7 +22,7 @@ walrus_room(cluster_metadata
   PRIVATE_DEPS fmt::fmt
   TESTS   cluster_state_random_test.cc cluster_state_test.cc command_codec_test.cc placement_test.cc
           group_offsets_test.cc note_budget_test.cc snapshot_codec_test.cc remote_log_test.cc
-          topics/topic_record_test.cc
+          topics/topic_record_test.cc apply/completeness_test.cc
   TEST_DEPS walrus::testing
   BENCHES bench/remote_log_bench.cc bench/snapshot_bench.cc
   FUZZERS apply/apply_fuzz.cc

@@ -261,10 +261,83 @@ TEST(CommandCodec, OnlyACommandWithAConfigVersionHasVersionFive) {
         EXPECT_EQ(decode_command(as_bytes(encode(command))).value(), command);
 }
 
+TEST(CommandCodec, OnlyACommandWithAFieldOfClusterVersion9HasVersionNine) {
+    const auto expect_bytes = [](const CommandBody& body, const std::string& expected) {
+        const Command command{{0, 0}, body};
+        EXPECT_EQ(hex(encode(command)), "09" + std::string(32, '0') + expected);
+        EXPECT_EQ(decode_command(as_bytes(encode(command))).value(), command);
+    };
+    expect_bytes(DropSegments{3, 4, 5, Offset{6}},
+                 "0b"
+                 "03000000000000000400000000000000"  // partition, first kept segment
+                 "0500000000000000"                  // config version
+                 "0600000000000000");                // read end
+
+    const Extent extent{.base = Offset{1}, .end = Offset{2}, .object = 3, .checksum = 0x0a0b0c0d};
+    CommitObject commit{3, 4, {{5, 6, 7, {extent}, records::TransactionLedger{{{8, Offset{1}}}}}}};
+    expect_bytes(commit,
+                 "17"
+                 "030000000000000004000000"                          // object, size
+                 "01000000"                                          // one append
+                 "050000000000000006000000000000000700000000000000"  // partition, segment, output
+                 "01000000"                                          // one extent
+                 "010000000000000002000000000000000300000000000000"  // base, end, object
+                 "00000000000000000000000000000000"                  // position, sizes, epoch
+                 "00000000000000000000000000000000"                  // times
+                 "010000000000000000"                                // stable, origin
+                 "0d0c0b0a"                                          // checksum
+                 "01"                                                // transactions are known
+                 "0100000008000000000000000100000000000000"          // open
+                 "000000000000000000000000"                          // aborted, known from
+                 "00000000");                                        // moves
+
+    const auto version_of = [](const CommandBody& body) { return encode(Command{{}, body})[0]; };
+    commit.appends[0].extents[0].checksum = 0;
+    EXPECT_EQ(version_of(commit), 9);
+    commit.appends[0].unstable_transactions.reset();
+    EXPECT_EQ(version_of(commit), 4);
+    commit.appends[0].extents[0] = extent;
+    EXPECT_EQ(version_of(commit), 9);
+    EXPECT_EQ(version_of(CommitObject{.moves = {{5, extent}}}), 9);
+    EXPECT_EQ(version_of(CommitObject{.moves = {{5, {}, 0, extent}}}), 9);
+    EXPECT_EQ(version_of(RestoreHistory{.slices = {{5, {}, {extent}}}}), 9);
+    EXPECT_EQ(version_of(ChangeReplicas{.add = {{1, kNoDisk}}}), 4);
+}
+
+TEST(CommandCodec, ASnapshotOfVersionNineAddsFailedReplicasChecksumsAndTransactions) {
+    ClusterData data;
+    data.topics[1].segments[2] = {
+        .number = 2, .version = 0x0f, .leader_epoch = 0x0e, .failed_replicas = 0x0105};
+    data.remote_logs[1].extents[0] = {.origin = 0x09, .checksum = 0x0a0b0c0d};
+    data.remote_logs[1].unstable_transactions =
+        records::TransactionLedger{{{3, Offset{4}}}, {{5, Offset{6}, Offset{7}}}, Offset{8}};
+    data.notes["cluster/version"] = {"current=8"};
+    std::string expected = hex(encode(data));
+    ASSERT_EQ(expected.substr(0, 2), "08");
+    const auto insert_after = [&](const std::string& anchor, const std::string& added) {
+        ASSERT_NE(expected.find(anchor), std::string::npos) << anchor;
+        expected.insert(expected.find(anchor) + anchor.size(), added);
+    };
+    expected[1] = '9';
+    expected.replace(expected.find(hex("current=8")), 18, hex("current=9"));
+    // The segment's version and leader epoch precede its failed replicas.
+    insert_after("0f000000000000000e000000", "0501");
+    // The extent's stability and origin precede its checksum.
+    insert_after("010900000000000000", "0d0c0b0a");
+    // The compaction output, the compacted end and the aborted ranges precede the transactions.
+    insert_after("0d0c0b0a" + std::string(40, '0'),
+                 "01"
+                 "0100000003000000000000000400000000000000"                  // open
+                 "01000000050000000000000006000000000000000700000000000000"  // aborted
+                 "0800000000000000");                                        // known from
+    data.notes["cluster/version"] = {"current=9"};
+    EXPECT_EQ(hex(encode(data)), expected);
+}
+
 TEST(CommandCodec, OtherVersionsFlagsAndEnumeratorsAreRefused) {
     std::string bytes = encode(Command{{1, 2}, SetNodeState{1, NodeState::kRemoved, 6}});
     std::string other = bytes;
-    for (const char version : {'\0', '\6'}) {
+    for (const char version : {'\0', '\6', '\12'}) {
         other[0] = version;
         EXPECT_FALSE(decode_command(as_bytes(other)));
     }

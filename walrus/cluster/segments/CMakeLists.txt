@@ -36,6 +36,7 @@ walrus_room(cluster_segments
           sealing/tail_copier_test.cc testing/producer_scenario.cc testing/test_nodes.cc
           lag_limit_test.cc flow_control_test.cc balancing/balancing_test.cc
           producer_limit_test.cc repair/repair_test.cc repair/planner_test.cc
+          repair/replica_audit_test.cc
   TEST_DEPS walrus::testing
   FUZZERS command_fuzz.cc replica_fuzz.cc
 )

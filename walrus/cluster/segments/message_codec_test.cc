@@ -28,6 +28,7 @@ std::vector<MessageBody> one_of_each_message() {
         MoveFollower{{1, 2}, 3, 4},
         HealthHeartbeat{1, 2, true, {3, true}, 4, {{5, 6}}, {7}},
         DiskReport{1, 2, true, true, false, true, {3, 4}},
+        ProofRequest{key, 5, 6, {{7, 8}}},
     };
 }
 
@@ -45,6 +46,18 @@ TEST(MessageCodec, EveryMessageSurvivesTheRoundTripAndNoPrefixDecodes) {
             EXPECT_FALSE(decode_message(as_bytes(bytes).first(size)));
         }
     }
+}
+
+TEST(MessageCodec, AProofRequestHasTheseBytes) {
+    using namespace std::string_literals;
+    EXPECT_EQ(encode(Message{1, 2, ProofRequest{{3, 4}, 5, 6, {{7, 8}}}}),
+              "\2"                                // version
+              "\1\0\0\0\0\0\0\0\2\0\0\0\0\0\0\0"  // from, to
+              "\x11"                              // ProofRequest
+              "\3\0\0\0\0\0\0\0\4\0\0\0\0\0\0\0"  // partition, segment
+              "\5\0\0\0\0\0\0\0\6\0\0\0\0\0\0\0"  // the segment's and the partition's version
+              "\1\0\0\0"                          // one replica to remove
+              "\7\0\0\0\0\0\0\0\x08\0\0\0\0\0\0\0"s);
 }
 
 TEST(MessageCodec, ImpossibleBatchesAreRefused) {

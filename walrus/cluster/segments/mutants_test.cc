@@ -129,12 +129,40 @@ TEST(ClusterMutants, AHungBrokerThatCountsAsHealthyIsCaught) {
     EXPECT_TRUE(hung_follower_gets_to_lead());
 }
 
+// Brokers 2 and 3 lose their records, and the partition is assigned to them before they refill.
+bool reassignment_drops_the_only_complete_replica() {
+    TestNodes nodes(3);
+    const TopicId topic = nodes.create_topic(1, {.limits = {.max_records = 1}});
+    nodes.set_cluster_version(kClusterVersion9);
+    nodes.append(topic, "a");
+    nodes.run(100);
+    nodes.lose = [](const Message& message) {
+        return std::holds_alternative<ReadRequest>(message.body);
+    };
+    for (const NodeId id : {2U, 3U}) {
+        nodes.disk(id).copies.erase({topic, 1});
+        nodes.start(id);
+    }
+    nodes.run(100);
+    const TopicConfig config{.replication_factor = 2, .assigned = {2, 3}};
+    EXPECT_TRUE(
+        nodes.apply(UpdateTopic{topic, nodes.state().topic(topic)->version, config}).applied());
+    nodes.run(100);
+    return !nodes.state().segment({topic, 1})->has_replica(1);
+}
+
+TEST(ClusterMutants, AnIncompleteReplicaThatCountsIsCaught) {
+    EXPECT_FALSE(reassignment_drops_the_only_complete_replica());
+    const WithMutant on(Mutant::kIncompleteReplicaCounts);
+    EXPECT_TRUE(reassignment_drops_the_only_complete_replica());
+}
+
 TEST(ClusterMutants, EachHasAChecker) {
     for (int i = 1; i < static_cast<int>(Mutant::kCount); ++i) {
         const auto mutant = static_cast<Mutant>(i);
         const bool covered =
             mutant == Mutant::kProducersForgotten || mutant == Mutant::kCommandsNotRemembered ||
-            mutant == Mutant::kSickCountsAsHealthy ||
+            mutant == Mutant::kSickCountsAsHealthy || mutant == Mutant::kIncompleteReplicaCounts ||
             std::ranges::count(kInWholeNodes, mutant) == 1 ||
             std::ranges::any_of(kBySearch, [&](const auto& row) { return row.mutant == mutant; });
         EXPECT_TRUE(covered) << "mutant " << i;

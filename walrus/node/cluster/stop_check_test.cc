@@ -46,6 +46,17 @@ protected:
         const cluster::NodeId leader = copies.front().node;
         return {.leader = {leader, 100 + leader}, .replicas = std::move(copies)};
     }
+    // Records whether the broker's replica is complete, as the broker itself would.
+    void record(const cluster::SegmentKey& key, cluster::NodeId node, bool is_complete) {
+        run(cluster::ChangeReplicas{
+            .key = key,
+            .expect_version = state_.segment(key)->version,
+            .add = {is_complete ? copy_on(node) : cluster::ReplicaId{node, cluster::kNoDisk}},
+            .holder = {node, 100 + node}});
+    }
+    void raise_to_version_9() {
+        run(cluster::set_version_state({cluster::kClusterVersion9, cluster::kClusterVersion9}));
+    }
     StopCheck check(cluster::NodeId node) {
         StopCheck check(state_, voters_, node, disks_);
         while (check.go_on()) {
@@ -132,6 +143,29 @@ TEST_F(StopCheckTest, TheOnlyNodeThatServesARecordMustStay) {
     set(3, cluster::NodeState::kDown);
     EXPECT_THAT(check(2).reasons(), ElementsAre(HasSubstr("orders")));
     EXPECT_THAT(check(1).reasons(), IsEmpty());
+}
+
+TEST_F(StopCheckTest, TheBrokerWithTheOnlyCompleteReplicaMustStay) {
+    const cluster::SegmentKey key{create("orders"), 1};
+    raise_to_version_9();
+    const std::vector<cluster::ReplicaId> all = {copy_on(1), copy_on(2), copy_on(3)};
+    run(cluster::SealAndOpen{
+        key, state_.segment(key)->epoch, {1, 1, cluster::ChainHash{7}}, all, on(all)});
+    record(key, 2, false);
+    EXPECT_THAT(check(1).reasons(), IsEmpty());
+    record(key, 3, false);
+    EXPECT_THAT(check(1).reasons(), ElementsAre(HasSubstr("orders")));
+    EXPECT_THAT(check(2).reasons(), IsEmpty());
+    record(key, 3, true);
+    EXPECT_THAT(check(1).reasons(), IsEmpty());
+}
+
+TEST_F(StopCheckTest, AFailedReplicaDoesNotCountTowardsTheAckQuorum) {
+    const cluster::SegmentKey key{create("orders"), 1};
+    raise_to_version_9();
+    record(key, 3, false);
+    EXPECT_THAT(check(1).reasons(), ElementsAre(HasSubstr("orders")));
+    EXPECT_THAT(check(3).reasons(), IsEmpty());
 }
 
 TEST_F(StopCheckTest, ManyTopicsAreCountedAndAFewNamed) {

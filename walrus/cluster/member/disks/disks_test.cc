@@ -351,6 +351,36 @@ TEST_F(DisksTest, AnEmptyDirectoryGetsANewStoreOnlyWhenTheOldOneIsForgotten) {
     EXPECT_EQ(members_.read_all(1, topic), written);
 }
 
+TEST_F(DisksTest, ABrokerWithAReplacedDiskIsNotLiveBeforeItsEmptyReplicasAreRecorded) {
+    members_.node(3).options.shards.count = 2;
+    make({1, 2, 3});
+    const TopicId topic = create("t", {.assigned = {1, 2, 3}}, 1);
+    Records written;
+    append(topic, written, 40);
+    const cluster::ClusterState& state = members_[1].state();
+    const auto count_complete = [&](NodeId id) {
+        return std::ranges::count_if(state.topic(topic)->segments, [&](const auto& entry) {
+            return entry.second.length > 0 && entry.second.has_complete_replica(id);
+        });
+    };
+    for (const NodeId id : {2U, 3U}) {
+        ASSERT_TRUE(members_.run_until([&] { return count_complete(id) == 10; }));
+        members_.kill(id);
+        ASSERT_TRUE(members_.run_until([&] { return !state.node(id)->serves(); }));
+        empty_second_disk(id);
+        members_.node(id).options.forgets_offline_stores = true;
+        ASSERT_TRUE(members_.start(id));
+        ASSERT_TRUE(members_.run_until([&] { return state.node(id)->serves(); }));
+        EXPECT_EQ(count_complete(id), 0);
+        for (const auto& [number, segment] : state.topic(topic)->segments)
+            if (segment.length > 0) {
+                EXPECT_LT(segment.version, state.node(id)->version) << "segment " << number;
+            }
+        ASSERT_TRUE(members_.run_until([&] { return count_complete(id) == 10; }));
+        EXPECT_TRUE(gets_all(id, topic, written));
+    }
+}
+
 TEST_F(DisksTest, BelowClusterVersion5AFailedDiskStopsTheBrokerAndNothingMoves) {
     members_.defaults().max_cluster_version = cluster::kClusterVersion4;
     make({1});

@@ -91,6 +91,24 @@ TEST_F(ScrubberTest, KeepsACorruptReplicaIfTheOthersAreSoundOnlyInMemory) {
     EXPECT_EQ(status(3).unrepaired_replicas, 1U);
 }
 
+TEST_F(ScrubberTest, ACorruptReplicaStaysRecordedAcrossARestart) {
+    fill({1, 2, 3});
+    const auto counts = [&](cluster::SegmentNumber number) {
+        return members_[1].state().segment({partition_, number})->has_complete_replica(3);
+    };
+    // No broker has a sound replica from which the segment could be repaired.
+    for (const cluster::NodeId id : {1U, 2U, 3U}) corrupt(id, "<12 record>");
+    EXPECT_EQ(run_pass(3).corrupt_replicas, 1U);
+    ASSERT_TRUE(members_.run_until([&] { return !counts(2); }));
+    ASSERT_TRUE(members_.stop(3));
+    const Status started = members_.start(3);
+    ASSERT_TRUE(started) << started.error().message;
+    EXPECT_FALSE(members_.run_until([&] { return counts(2); }, 30'000));
+    EXPECT_TRUE(members_.wait_for_live(3));
+    EXPECT_EQ(members_[3].damaged_copies(), 1U);
+    EXPECT_TRUE(counts(1));
+}
+
 TEST_F(ScrubberTest, ABackgroundPassReportsAndKeepsTheOnlyReplica) {
     members_.defaults().scrub.interval_ms = 20'000;
     fill({1});

@@ -159,6 +159,9 @@ void TestNodes::write(NodeId id, const DiskWrite& write) {
 }
 
 void TestNodes::read(NodeId id, const DiskRead& read) {
+    if (disk(id).ignores_reads) return;
+    if (disk(id).copies.at(read.key).is_corrupt)
+        return node(id).read_done({.request = read, .damaged = true});
     DiskReadDone done{.request = read, .ok = true};
     Mark mark{.chain = chain_start(read.key)};
     for (const Batch& batch : disk(id).copies.at(read.key).batches) {

@@ -22,10 +22,12 @@ struct TestDisk {
         Epoch promised = {};
         std::vector<Batch> batches = {};
         bool lossy = false;
+        bool is_corrupt = false;  // Only a read finds that out.
     };
     std::map<SegmentKey, Copy> copies;
     // Unless this is 0, the pending writes complete together once in so many ticks.
     std::uint32_t write_ticks = 0;
+    bool ignores_reads = false;
     static constexpr std::uint32_t kHung = UINT32_MAX;
 };
 
