@@ -55,7 +55,7 @@ script=$(realpath "${BASH_SOURCE[0]}")
 cd "${script%/*}/.."
 
 # The release from which a running cluster must upgrade one broker at a time.
-previous_release=3a9baba
+previous_release=94b09a55
 
 rules=(layers tidy lint self-tests format)
 # The steps always run in this order, so the computing steps overlap with those that mostly wait.
@@ -424,7 +424,7 @@ run_step() {
             ;;
         upgrade)
             build gate walrusd walrus-cli && WALRUSD_PREVIOUS=$(prepare upgrade) \
-                run_tests upgrade gate -R '^e2e\.rolling_upgrade_test$'
+                run_tests upgrade gate -R '^e2e\.(rolling_upgrade|refilling_disk)_test$'
             ;;
         sanitized) run_tests sanitized dev -L '^e2e$' -E "$slow_when_sanitized" ;;
         threads) build gate walrus-cli && run_tests threads threads ;;

@@ -1,6 +1,6 @@
 """The Helm chart: a real API server accepts it, and its pods lose no record in operation.
 
-`scripts/check.sh --only kubernetes` installs the tools, and sets WALRUSD_PREVIOUS to 3a9baba.
+`scripts/check.sh --only kubernetes` installs the tools, and sets WALRUSD_PREVIOUS to 94b09a55.
 """
 
 import copy
@@ -239,6 +239,20 @@ class Operation(unittest.TestCase):
         self.start()
         self.start(3, 4)
         self.assertEqual([process.poll() for process in processes], [None] * 3)
+        self.check_records(self.old)
+
+    def test_a_cluster_of_the_previous_release_is_upgraded_pod_by_pod(self) -> None:
+        def version_state() -> str:
+            shown = self.pods[0].run("walrus-cli", "-o", "json", "cluster", "version").stdout
+            return str(json.loads(shown or "{}").get("state"))
+
+        (self.root / "walrusd").symlink_to(os.environ["WALRUSD_PREVIOUS"])
+        self.start(0, 1, 2, programs=f"{self.root}:{PROGRAMS}")
+        self.start_load()
+        for ordinal in (2, 1, 0):
+            self.pods[ordinal].delete()
+            self.start(ordinal)
+        self.until("the new cluster version", lambda: version_state() == "current")
         self.check_records(self.old)
 
     def test_a_cluster_of_the_released_manifest_is_upgraded_pod_by_pod(self):

@@ -87,6 +87,7 @@ set(programs
   ../operations/full_disks_test
   ../share/share_groups_test
   ../upgrade/cluster_version_test
+  ../upgrade/refilling_disk_test
   ../upgrade/released_access_test
   ../upgrade/released_features_test
   ../upgrade/released_test
@@ -96,6 +97,7 @@ set(programs
   ../upgrade/released_version6_test
   ../upgrade/released_version7_test
   ../upgrade/released_version8_test
+  ../upgrade/released_version9_test
   ../upgrade/rolling_upgrade_test
   ../upgrade/torn_topics_test
 )
