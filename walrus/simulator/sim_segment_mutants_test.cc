@@ -120,7 +120,9 @@ TEST(SimSegmentMutants, EachHasAChecker) {
         const bool elsewhere = mutant == Mutant::kLossyReplyCounts ||
                                mutant == Mutant::kCommandsNotRemembered ||
                                mutant == Mutant::kSickCountsAsHealthy;
-        if (mutant == Mutant::kResendsOnTimeout) continue;  // See broker/sim_progress_test.cc.
+        // broker/sim_progress_test.cc catches these two.
+        if (mutant == Mutant::kResendsOnTimeout || mutant == Mutant::kIncompleteReplicaCounts)
+            continue;
         EXPECT_TRUE(elsewhere || is_listed(mutant)) << "mutant " << i;
     }
     for (int i = 1; i < static_cast<int>(StoreMutant::kCount); ++i) {

@@ -9,9 +9,11 @@ add_library(walrus_broker_simulator STATIC EXCLUDE_FROM_ALL
   checkers/topic_model.cc operator/admin_client.cc operator/topic_operator.cc
   operator/topic_auditor.cc operator/cluster_operator.cc operator/disaster.cc
   pipeline_workload.cc checkers/checkpoint_image.cc checkers/checkpoint_checker.cc
-  operator/bucket_operator.cc operator/purging_consumer.cc)
+  operator/bucket_operator.cc operator/purging_consumer.cc checkers/report_checker.cc
+  operator/disk_operator.cc operator/report_workload.cc)
 walrus_target(walrus_broker_simulator COLD)
-target_link_libraries(walrus_broker_simulator PUBLIC walrus_sim_platform walrus::recovery)
+target_link_libraries(walrus_broker_simulator PUBLIC walrus_sim_platform walrus::recovery
+                      PRIVATE nlohmann_json::nlohmann_json)
 
 walrus_test(walrus_sim_broker_test LABEL sim
             SOURCES deposed_coordinator_test.cc sim_broker_test.cc ../sim_shrink.cc
@@ -28,7 +30,7 @@ set(mutated_sources
   partition/partition_reader.cc partition/partition_transactions.cc transactions/transaction.cc
   transactions/transaction_coordinator.cc transactions/transactional_ids.cc remote/cleaner.cc
   remote/cluster_cut.cc remote/object_commit.cc remote/object_filler.cc remote/partition_cuts.cc
-  remote/checkpoint_writer.cc share/share_partition.cc)
+  remote/checkpoint_writer.cc share/share_partition.cc partition/end_reader.cc)
 list(TRANSFORM mutated_sources PREPEND ${PROJECT_SOURCE_DIR}/walrus/broker/)
 set_source_files_properties(${mutated_sources} TARGET_DIRECTORY walrus_broker
                             PROPERTIES WALRUS_BATCH mutated)

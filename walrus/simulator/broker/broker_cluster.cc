@@ -16,12 +16,13 @@ bool believes_it_is_controller(BrokerHost& host) {
 }  // namespace
 
 BrokerCluster::BrokerCluster(SimContext& context, std::size_t count, const BrokerSettings& settings,
-                             BucketChecker* bucket)
+                             BucketChecker* bucket, std::uint32_t replicas)
     : context_(context),
       network_(context),
       settings_(settings),
       bucket_(bucket),
-      replicas_(static_cast<std::uint32_t>(std::min<std::size_t>(count, 3))) {
+      replicas_(replicas != 0 ? replicas : std::min(static_cast<std::uint32_t>(count), 3U)),
+      tolerates_loss_(replicas_ >= 2 && count >= 3) {
     add_host();
     while (size() < count) add_host().config().join = PeerNetwork::address_of(1);
     network_.observe([this](NodeId from, std::uint8_t channel, std::string_view frame) {

@@ -16,9 +16,9 @@ class CheckedPartition;
 
 class BrokerCluster {
 public:
-    // Creates brokers 1 to `count`, which do not run yet.
+    // Creates brokers 1 to `count`, which do not run yet.  With 0 `replicas`, topics get up to 3.
     BrokerCluster(SimContext& context, std::size_t count, const BrokerSettings& settings,
-                  BucketChecker* bucket = nullptr);
+                  BucketChecker* bucket = nullptr, std::uint32_t replicas = 0);
     ~BrokerCluster();
 
     // Forms the cluster.  Returns false, with a violation, if the brokers do not become ready.
@@ -73,7 +73,7 @@ private:
     std::map<std::string, broker::TopicUuid> topic_ids_;
     std::vector<CheckedPartition*> checked_partitions_;
     const std::uint32_t replicas_;
-    bool tolerates_loss_ = replicas_ == 3;
+    bool tolerates_loss_;
     std::uint32_t generation_ = 0;
 };
 

@@ -62,6 +62,7 @@ public:
     // Returns true from the first successful start until the broker retires.
     bool is_member() const { return has_joined_ && !is_retired_; }
     bool is_retired() const { return is_retired_; }
+    bool has_failed_disk() const { return has_failed_disk_; }
     // Increases whenever a process ends.
     std::uint64_t incarnation() const { return incarnation_; }
     // The highest cluster version of the installed build.  A change requires a stopped process.

@@ -5,6 +5,7 @@
 #include "walrus/base/log.h"
 #include "walrus/simulator/broker/checkers/bucket_checker.h"
 #include "walrus/simulator/broker/checkers/health_checker.h"
+#include "walrus/simulator/broker/checkers/report_checker.h"
 #include "walrus/simulator/broker/compaction_workload.h"
 #include "walrus/simulator/broker/expiry_workload.h"
 #include "walrus/simulator/broker/fault_injector.h"
@@ -15,8 +16,10 @@
 #include "walrus/simulator/broker/operator/client_administration.h"
 #include "walrus/simulator/broker/operator/cluster_operator.h"
 #include "walrus/simulator/broker/operator/disaster.h"
+#include "walrus/simulator/broker/operator/disk_operator.h"
 #include "walrus/simulator/broker/operator/inspection.h"
 #include "walrus/simulator/broker/operator/purging_consumer.h"
+#include "walrus/simulator/broker/operator/report_workload.h"
 #include "walrus/simulator/broker/operator/topic_operator.h"
 #include "walrus/simulator/broker/pipeline_workload.h"
 #include "walrus/simulator/broker/queue_workload.h"
@@ -41,8 +44,9 @@ BrokerSettings settings_for(const SimulationOptions& options, SimContext& contex
     config.monitor_check_ms = 2'000;
     config.retention_check_interval_ms = 700;
     config.group_min_session_timeout_ms = kSessionTimeoutMs;
-    config.topic_defaults = {
-        {"walrus.replication.factor", std::to_string(std::min<std::size_t>(options.brokers, 3))}};
+    const std::size_t factor =
+        options.replicas != 0 ? options.replicas : std::min<std::size_t>(options.brokers, 3);
+    config.topic_defaults = {{"walrus.replication.factor", std::to_string(factor)}};
     // Rotation causes many more changes of leader than the default does.
     if (options.seed % 4 != 3)
         config.topic_defaults.push_back({"walrus.leader.rotation", "replicas"});
@@ -51,7 +55,8 @@ BrokerSettings settings_for(const SimulationOptions& options, SimContext& contex
     if (context.one_in(8)) config.read_cache_bytes = 32 << 20;
     if (options.workloads.contains(WorkloadKind::kSpace))
         SpaceWorkload::configure(settings, context);
-    else if (options.loops > 1 && !context.one_in(3))
+    else if (options.workloads.contains(WorkloadKind::kDiskOperator) ||
+             (options.loops > 1 && !context.one_in(3)))
         config.extra_data_dirs = {std::string(kSecondDisk)};
     settings.has_random_loops = options.loops > 1;
     // The shorter timeout of the other runs causes more failovers.
@@ -94,6 +99,8 @@ std::unique_ptr<Workload> start_workload(WorkloadKind kind, BrokerCluster& clust
         case kTopicOperator: return std::make_unique<TopicOperator>(cluster, "managed");
         case kClusterOperator: return std::make_unique<ClusterOperator>(cluster, kFaultPeriodMs);
         case kPipeline: return std::make_unique<PipelineWorkload>(cluster);
+        case kReports: return std::make_unique<ReportWorkload>(cluster);
+        case kDiskOperator: return std::make_unique<DiskOperator>(cluster, kFaultPeriodMs);
         case kPurges: return std::make_unique<PurgingConsumer>(cluster);
         case kBucketOperator: return std::make_unique<BucketOperator>(cluster);
     }
@@ -132,6 +139,7 @@ std::uint32_t run_with_random_faults(const SimulationOptions& options, BrokerClu
                                    .mean_interval_ms = options.mean_fault_interval_ms,
                                    .oldest_version = cluster.settings().max_version,
                                    .only = options.only_faults});
+    ReportChecker reports(cluster);
     context.run_until([] { return false; }, kFaultPeriodMs);
     if (bucket != nullptr) bucket->end_faults();
 
@@ -161,6 +169,7 @@ std::uint32_t run_with_random_faults(const SimulationOptions& options, BrokerClu
     cluster.stop_clients();
     if (bucket != nullptr) await_while_healthy([&] { return bucket->check_checkpoints(cluster); });
     await_while_healthy([&] { return check_health(cluster); });
+    await_while_healthy([&] { return reports.finish(); });
     std::optional<Disaster> disaster;
     if (options.ends_in_disaster && !context.violation()) {
         disaster.emplace(cluster);
@@ -183,7 +192,7 @@ SimulationOptions options_for_seed(std::uint64_t seed) {
         if (random.chance(1, 3)) options.brokers = 5;
         return options;
     }
-    if (random.chance(1, 3)) options.brokers = 1 + random.below(7);
+    if (random.chance(1, 3)) options.brokers = 1 + random.below(9);
     options.mean_fault_interval_ms = 600 + random.below(1'400);
     std::set<WorkloadKind>& workloads = options.workloads;
     if (random.chance(1, 5))
@@ -207,6 +216,14 @@ SimulationOptions options_for_seed(std::uint64_t seed) {
         options.ends_in_disaster = random.chance(1, 3);
     }
     if (random.chance(1, 8)) workloads.insert(kPipeline);
+    // The disks of the space workload are sized for three replicas, and the short retention of the
+    // expiry workload would remove the committed offset of the reports.
+    if (!workloads.contains(kSpace) && random.chance(1, options.brokers == 3 ? 6 : 2))
+        options.replicas = static_cast<std::uint32_t>(1 + random.below(options.brokers));
+    if (options.first_cluster_version == 0 && !workloads.contains(kSpace)) {
+        if (!workloads.contains(kExpiry) && random.chance(1, 4)) workloads.insert(kReports);
+        if (random.chance(1, 6)) workloads.insert(kDiskOperator);
+    }
     if (options.has_object_store) add_object_store(options);
     return options;
 }
@@ -224,6 +241,7 @@ void add_object_store(SimulationOptions& options) {
 
 std::string describe(const SimulationOptions& options) {
     std::string text = fmt::format("{} brokers, {} loops", options.brokers, options.loops);
+    if (options.replicas != 0) text += fmt::format(", replication factor {}", options.replicas);
     if (options.gray_failure)
         text.append(", ").append(
             kGrayFailureNames.at(static_cast<std::size_t>(*options.gray_failure)));
@@ -244,7 +262,8 @@ SimulationResult simulate(const SimulationOptions& options) {
     std::optional<BucketChecker> bucket;
     if (options.has_object_store) bucket.emplace(context).configure(settings);
     SimulationResult result;
-    BrokerCluster cluster(context, options.brokers, settings, bucket ? &*bucket : nullptr);
+    BrokerCluster cluster(context, options.brokers, settings, bucket ? &*bucket : nullptr,
+                          options.replicas);
     const bool is_formed = cluster.form();
     if (is_formed && options.gray_failure)
         run_with_gray_failure(*options.gray_failure, cluster);

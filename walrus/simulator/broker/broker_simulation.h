@@ -29,16 +29,19 @@ enum class WorkloadKind : std::uint8_t {
     kTopicOperator,
     kClusterOperator,
     kPipeline,
+    kReports,
+    kDiskOperator,
     kPurges,  // This workload and the next one require an object store.
     kBucketOperator
 };
 // In the order of WorkloadKind, which is also the order in which they start.
-inline constexpr std::array<std::string_view, 15> kWorkloadNames = {
+inline constexpr std::array<std::string_view, 17> kWorkloadNames = {
     "space",      "transactions",   "groups",
     "compaction", "expiry",         "queue",
     "fetches",    "text",           "client administration",
     "inspection", "topic operator", "cluster operator",
-    "pipeline",   "purges",         "bucket operator"};
+    "pipeline",   "reports",        "disk operator",
+    "purges",     "bucket operator"};
 
 enum class GrayFailure : std::uint8_t {
     kHungDisk,
@@ -67,7 +70,8 @@ struct SimulationOptions {
     std::uint64_t mean_fault_interval_ms = 1'000;  // 0 disables faults.
     // If set, only the planned faults with these numbers are injected.
     std::optional<std::vector<std::uint32_t>> only_faults = {};
-    bool traces = false;  // Prints the faults, the clients' requests and the brokers' logs.
+    std::uint32_t replicas = 0;  // The replication factor.  0 stands for up to 3.
+    bool traces = false;         // Prints the faults, the clients' requests and the brokers' logs.
 };
 
 struct SimulationResult {

@@ -36,7 +36,7 @@ struct KnownBug {
     std::uint64_t first_seed = 1;  // A seed that has shown a rare bug saves time.
 };
 
-constexpr std::array<KnownBug, 24> kKnownBugs = {{
+constexpr std::array<KnownBug, 25> kKnownBugs = {{
     {Mutant::kOldEpochAccepted, "OldEpochAccepted", kTransactions, "zombie-not-fenced"},
     {Mutant::kAbortCommitsOffsets, "AbortCommitsOffsets", kTransactions, "atomicity"},
     {Mutant::kAbortWritesCommitMarker, "AbortWritesCommitMarker", kTransactions, "dirty-read"},
@@ -70,6 +70,7 @@ constexpr std::array<KnownBug, 24> kKnownBugs = {{
     {Mutant::kShareLeaderUnconfirmed, "ShareLeaderUnconfirmed", kQueue, "queue-redelivered", 0,
      false, 249},
     {Mutant::kOvertakesForwarded, "OvertakesForwarded", kPipeline, "record-order"},
+    {Mutant::kEndFromLocalReplica, "EndFromLocalReplica", kReports, "wrong-lag"},
 }};
 
 class BrokerMutant : public ::testing::TestWithParam<KnownBug> {
@@ -97,6 +98,16 @@ TEST_P(BrokerMutant, ViolatesItsInvariantInARunThatPassesWithoutIt) {
 
 INSTANTIATE_TEST_SUITE_P(Mutants, BrokerMutant, ::testing::ValuesIn(kKnownBugs),
                          [](const auto& each) { return std::string(each.param.name); });
+
+TEST_F(BrokerMutant, AWrongLagIsFoundWithin200OrdinarySeeds) {
+    broker::active_mutant = Mutant::kEndFromLocalReplica;
+    for (std::uint64_t seed = 1; seed <= 200; ++seed) {
+        const std::string violation = simulate(options_for_seed(seed)).violation.value_or("");
+        if (!violation.starts_with("wrong-lag")) continue;
+        return fmt::print("caught at seed {}: {}\n", seed, violation);
+    }
+    ADD_FAILURE() << "no seed has a wrong lag";
+}
 
 struct PastFault {
     Defect defect;

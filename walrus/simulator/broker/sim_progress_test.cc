@@ -46,5 +46,18 @@ TEST(SimProgress, AHungBrokerThatCountsAsHealthyIsCaught) {
     expect_caught(Mutant::kSickCountsAsHealthy, GrayFailure::kOneWayBlock);
 }
 
+TEST(SimReports, AnEmptyReplicaThatCountsIsFoundWithin200OrdinarySeeds) {
+    for (std::uint64_t seed = 1; seed <= 200; ++seed) {
+        cluster::active_mutant = Mutant::kIncompleteReplicaCounts;
+        const std::string violation = simulate(options_for_seed(seed)).violation.value_or("");
+        cluster::active_mutant = Mutant::kNone;
+        if (!violation.starts_with("wrong-count")) continue;
+        fmt::print("caught at seed {}: {}\n", seed, violation);
+        EXPECT_EQ(simulate(options_for_seed(seed)).violation.value_or(""), "");
+        return;
+    }
+    ADD_FAILURE() << "no seed has a wrong count";
+}
+
 }  // namespace
 }  // namespace walrus::broker_sim

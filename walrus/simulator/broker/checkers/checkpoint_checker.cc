@@ -10,7 +10,7 @@ namespace {
 bool keeps_config(const cluster::TopicConfig& restored, const cluster::TopicConfig& original) {
     const auto is_kept = [&](const auto& setting) {
         return setting.first == cluster::kRemoteStorageConfig ||
-               setting.first.starts_with("walrus.") ||
+               setting.first == "/tiering-default" || setting.first.starts_with("walrus.") ||
                std::ranges::count(restored.settings, setting) > 0;
     };
     return restored.limits == original.limits && restored.durability == original.durability &&

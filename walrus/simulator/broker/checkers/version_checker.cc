@@ -21,13 +21,13 @@ constexpr std::uint8_t kChannels = 4;
 constexpr char kRaftCodec = 1;
 constexpr std::size_t kRaftMessages = 12;
 constexpr char kSegmentCodec = 2;
-constexpr std::array<std::size_t, 7> kSegmentMessages = {13, 13, 14, 15, 16, 16, 17};
+constexpr std::array<std::size_t, 8> kSegmentMessages = {13, 13, 14, 15, 16, 16, 17, 17};
 constexpr std::size_t kCallHeaderBytes = 9;  // The kind, which is 0 for a request, and the id.
 constexpr char kCallCodec = 1;
-constexpr std::array<char, 7> kCalls = {4, 4, 4, 5, 6, 8, 8};
-constexpr std::array<char, 7> kCommandCodecs = {4, 4, 4, 4, 4, 4, 5};
-constexpr std::array<std::size_t, 7> kCommands = {21, 21, 22, 22, 22, 27, 32};
-constexpr std::array<char, 7> kSnapshotCodecs = {4, 4, 5, 5, 5, 6, 7};
+constexpr std::array<char, 8> kCalls = {4, 4, 4, 5, 6, 8, 8, 10};
+constexpr std::array<char, 8> kCommandCodecs = {4, 4, 4, 4, 4, 4, 5, 8};
+constexpr std::array<std::size_t, 8> kCommands = {21, 21, 22, 22, 22, 27, 32, 33};
+constexpr std::array<char, 8> kSnapshotCodecs = {4, 4, 5, 5, 5, 6, 7, 8};
 constexpr std::array<std::string_view, 9> kEntryPrefixes = {
     "cluster/version", "cluster/transactions", "cluster/id", "group/",        "transaction/",
     "producer/",       "cluster/rack/",        "configs/",   "cluster/origin"};
@@ -68,7 +68,7 @@ void VersionChecker::check_state(BrokerHost& host) {
 
 void VersionChecker::check_frame(BrokerHost& sender, std::uint8_t channel, std::string_view frame) {
     cluster_version_ = std::max(cluster_version_, sender.member().state().cluster_version());
-    if (cluster_version_ >= cluster::kClusterVersion8 || frame.empty()) return;
+    if (cluster_version_ >= cluster::kClusterVersion9 || frame.empty()) return;
     context_.count("frames checked for an older release");
     if (channel >= released::kChannels)
         reject(sender, fmt::format("a frame on channel {}", channel));
@@ -83,7 +83,7 @@ void VersionChecker::check_frame(BrokerHost& sender, std::uint8_t channel, std::
 void VersionChecker::check_disk(BrokerHost& host) {
     if (!host.is_running()) return;
     cluster_version_ = std::max(cluster_version_, host.member().state().cluster_version());
-    if (cluster_version_ >= cluster::kClusterVersion8) return;
+    if (cluster_version_ >= cluster::kClusterVersion9) return;
     if (const char version = host.member().state().snapshot().front();
         version > released::kSnapshotCodecs.at(cluster_version_ - 1))
         reject(host, fmt::format("a snapshot of version {}", int{version}));

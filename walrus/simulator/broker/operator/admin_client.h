@@ -15,7 +15,13 @@ void call_admin(
     node::OperationRequest request = {},
     std::function<void(const Status&)> done = [](const Status&) {});
 
-// Builds a random admin page.  As in walrusd, its text is written outside the main loop.
-void read_admin_page(SimContext& context, BrokerHost& host);
+using MakePage = std::function<node::AdminPagePtr(const node::AdminSource&)>;
+
+// Builds all parts of an admin page.  As in walrusd, their text is written outside the main loop.
+// `done` runs once, outside the broker's loops, and never before this returns.
+void read_admin_page(SimContext& context, BrokerHost& host, MakePage make,
+                     std::function<void(const Result<std::string>&)> done);
+// Builds a random admin page.
+void read_any_admin_page(SimContext& context, BrokerHost& host);
 
 }  // namespace walrus::broker_sim

@@ -9,7 +9,7 @@
 namespace walrus::broker_sim {
 namespace {
 
-constexpr std::size_t kMaxBrokers = 7;
+constexpr std::size_t kMaxBrokers = 9;
 
 // Such a broker cannot learn of its removal, so the operator has to stop it.
 bool has_lost_all_peers(BrokerCluster& cluster, NodeId broker) {

@@ -1,27 +1,42 @@
 #include "walrus/simulator/broker/operator/disaster.h"
 
+#include <algorithm>
+
+#include "walrus/broker/topics/topic_names.h"
 #include "walrus/recovery/recovery.h"
 
 namespace walrus::broker_sim {
+namespace {
+
+bool has_no_lag(BrokerCluster& cluster, BrokerHost& host) {
+    return std::ranges::all_of(cluster.checked_partitions(), [&](CheckedPartition* each) {
+        const std::string name =
+            broker::cluster_topic_name(each->partition().topic, each->partition().partition);
+        const cluster::Topic& partition = *host.member().state().find_topic(name);
+        const Offset end{each->checker().known_end()};
+        return end <= partition.last().base || !partition.last().has_replica(host.id()) ||
+               host.shard_of(name)->readable_end(partition.id) >= end;
+    });
+}
+
+}  // namespace
 
 Disaster::Disaster(BrokerCluster& cluster) : cluster_(cluster) {
     SimContext& context = cluster.context();
-    const auto wait = [&](std::uint64_t duration_ms) {
-        context.run_until([] { return false; }, duration_ms);
-    };
     const std::vector<BrokerHost*> members = cluster.members();
     const bool can_recover =
         members.size() > 1 && (members.size() == cluster.replicas() || cluster.bucket() != nullptr);
     const bool restores = cluster.bucket() != nullptr && (!can_recover || context.one_in(2));
     if (!restores && !can_recover) return;
-    wait(1'000);  // The slowest follower receives the last records.
-    // A broker refills a replaced disk in periodic passes, and the cluster counts as healthy before
-    // the first one.  The survivor of a recovery must have all of its records again.
-    if (!restores) wait(5'000);
     BrokerHost* host = restores ? nullptr : context.pick(members);
+    // The cluster has reported that no replica is missing.  A follower of an open segment may still
+    // lack the last records, and its own end offset shows that.
+    if (!restores && !context.run_until([&] { return has_no_lag(cluster, *host); }, 30'000))
+        context.fail("no-progress", "broker {} does not receive the last records", host->id());
     for (BrokerHost* const each : members)
         each == host ? each->crash(testing::CrashKind::kPower) : each->retire();
-    wait(4'000);  // The last frames and requests of the former cluster arrive.
+    // The simulated network has no handshake that would reject the former cluster's last frames.
+    context.run_until([] { return false; }, 4'000);
     cluster.forget_history();
     context.trace("operator: {} the cluster", restores ? "restore" : "recover");
     context.count(restores ? "clusters restored" : "clusters recovered");

@@ -7,7 +7,7 @@ namespace walrus::broker_sim {
 void plan_inspection(Routine& routine, std::uint64_t round) {
     SimContext& context = routine.cluster().context();
     BrokerHost& host = routine.cluster().random_host();
-    read_admin_page(context, host);
+    read_any_admin_page(context, host);
     if (round % 2 == 0) {
         const std::vector<std::string> groups = {"classic", "consumer", "workers", "billing"};
         ClientConnection& coordinator = routine.connect();

@@ -66,8 +66,13 @@ TEST_F(SingleBroker, AMetadataLogWithoutSpaceDoesNotKeepTheLoopBusy) {
 
 TEST_F(SingleBroker, MayStopDecidesBeforeItsPageLeavesTheLoop) {
     const auto may_stop = std::make_shared<std::atomic<bool>>(false);
-    const node::AdminPagePtr page = host_.platform().admin()->cluster->stop_page({}, may_stop);
-    while (page->gather()) continue;
+    const std::shared_ptr<node::AdminPage> page =
+        host_.platform().admin()->cluster->stop_page({}, may_stop);
+    host_.loop().post([&] {
+        node::gather_part(
+            host_.loop(), page, [] { return true; }, [] {});
+    });
+    run_for_ms(50);
     EXPECT_TRUE(*may_stop);
     host_.crash(testing::CrashKind::kKill);
     EXPECT_NE(page->write().value().find("may_stop"), std::string::npos);
