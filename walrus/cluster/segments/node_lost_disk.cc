@@ -24,8 +24,10 @@ void SegmentNode::replicas_lost() {
 }
 
 void SegmentNode::fail_lost_copy(Replica& replica, const Segment& segment) {
+    // A broker that a seal has chosen as a further holder has made no promise that a fence counts.
+    if (!is_member(segment)) return;
     replica.write_failed(out_);
-    if (segment.state != SegmentState::kOpen || !is_member(segment)) return;
+    if (segment.state != SegmentState::kOpen) return;
     send(segment.leader.node, AppendReply{.key = replica.key(),
                                           .epoch = segment.epoch,
                                           .disk = self_.disk,
