@@ -120,6 +120,13 @@ bool is_live_copy(const ClusterData& data, const ReplicaId& replica) {
            found->second.serves();
 }
 
+std::size_t count_failed_replicas(const ClusterData& data, const Segment& segment) {
+    return static_cast<std::size_t>(
+        std::ranges::count_if(segment.replicas, [&](const ReplicaId& replica) {
+            return is_live_copy(data, replica) && !segment.has_complete_replica(replica.node);
+        }));
+}
+
 bool is_thin(const ClusterData& data, const Topic& topic) {
     // With too low an ack quorum, a failover has to fence more replicas than the config implies.
     if (topic.last().ack_quorum <

@@ -72,6 +72,10 @@ std::optional<NextSegment> place_segment(const ClusterData& data, const Placemen
 // The registered disk of a node that serves: such copies count.
 bool is_live_copy(const ClusterData& data, const ReplicaId& replica);
 
+// Returns the number of serving brokers whose replica of the segment has failed.  These brokers
+// cannot store the segment before it is sealed.
+std::size_t count_failed_replicas(const ClusterData& data, const Segment& segment);
+
 // Returns true if an open segment with these replicas may continue while some of them are down or
 // draining, so that those catch up when they return.  This saves the two rollovers that a restart
 // would cause.  It requires cluster version 3, and that leaving them out would gain nothing: no

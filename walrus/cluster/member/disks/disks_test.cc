@@ -330,6 +330,36 @@ TEST_F(DisksTest, ALostReplicaDoesNotHelpToSealItsSegmentTooEarly) {
     EXPECT_EQ(members_.read_anywhere(topic), written);
 }
 
+// Only one broker can store the open segment, because the replica on the other one has failed.
+TEST_F(DisksTest, TwoBrokersSealWithoutTheOperatorAfterOneDiskIsReplaced) {
+    make({1, 2});
+    const TopicId topic = create("t", {.assigned = {1, 2}}, 1);
+    Records written;
+    append(topic, written, 6);
+    members_.kill(2);
+    empty_second_disk(2);
+    members_.node(2).options.forgets_offline_stores = true;
+    start(2);
+    append(topic, written, 6);
+    EXPECT_TRUE(gets_all(2, topic, written));
+}
+
+TEST_F(DisksTest, ASpareBrokerWithAReplacedDiskStoresTheSegmentOfAFailover) {
+    make({1, 2, 3});
+    const TopicId topic = create("t", {.replication_factor = 2}, 1);
+    Records written;
+    append(topic, written, 2);
+    const cluster::Segment open = members_[1].state().topic(topic)->last();
+    const NodeId spare = 1 + 2 + 3 - open.replicas.at(0).node - open.replicas.at(1).node;
+    members_.kill(spare);
+    empty_second_disk(spare);
+    members_.node(spare).options.forgets_offline_stores = true;
+    start(spare);
+    members_.kill(open.leader.node);
+    append(topic, written, 1);
+    EXPECT_TRUE(gets_all(spare, topic, written));
+}
+
 TEST_F(DisksTest, AnEmptyDirectoryGetsANewStoreOnlyWhenTheOldOneIsForgotten) {
     make({1, 2, 3});
     const TopicId topic = create("t", triple_config(), 1);

@@ -126,12 +126,8 @@ Outcome check_holders(const ClusterData& data, const Segment& segment,
     if (std::ranges::adjacent_find(nodes) != nodes.end() || nodes.size() > kMaxReplicas) {
         return Outcome::kInvalid;
     }
-    // A failed replica cannot store the segment before it is sealed.
-    const auto failed = std::ranges::count_if(segment.replicas, [&](const ReplicaId& replica) {
-        return is_live_copy(data, replica) && !segment.has_complete_replica(replica.node);
-    });
     const std::size_t enough =
-        std::min(wanted, serving_nodes(data) - static_cast<std::size_t>(failed));
+        std::min(wanted, serving_nodes(data) - count_failed_replicas(data, segment));
     return !holders.empty() && holders.size() >= enough ? Outcome::kApplied
                                                         : Outcome::kNotEnoughReplicas;
 }

@@ -30,15 +30,6 @@ NodeId only_replica(const Topic& topic) {
                                                                         : kNobody;
 }
 
-// Returns the number of serving brokers that cannot store the segment before it is sealed.
-std::size_t failed_replicas(const ClusterState& state, const Segment& segment) {
-    return static_cast<std::size_t>(
-        std::ranges::count_if(segment.replicas, [&](const ReplicaId& replica) {
-            return is_live_copy(state.data(), replica) &&
-                   !segment.has_complete_replica(replica.node);
-        }));
-}
-
 // Tells the coordinator which brokers are spare, full or down.
 void describe_brokers(const ClusterState& state, const DiskReports& disks, const Topic& partition,
                       SealCoordinator& coordinator) {
@@ -216,7 +207,7 @@ void Failovers::start_seal(const Topic& topic, Failover& failover, Output& out) 
     if (static_cast<std::size_t>(members) < segment.ack_quorum) options.patience_ticks = 0;
     SealCoordinator& coordinator = failover.coordinator.emplace(options, self_, topic.id, segment);
     describe_brokers(state_, health_.disks(), topic, coordinator);
-    coordinator.set_serving(serving() - failed_replicas(state_, topic.last()));
+    coordinator.set_serving(serving() - count_failed_replicas(state_.data(), topic.last()));
     coordinator.start(out);
     failover.sealing_since = ticks_;
     ++failover.attempts;
@@ -229,7 +220,7 @@ void Failovers::continue_seal(const Topic& topic, Failover& failover, Output& ou
     if (health_.disks().is_any_full())
         describe_brokers(state_, health_.disks(), topic, coordinator);
     // What was enough while other nodes were down is refused since those are back.
-    coordinator.set_serving(serving() - failed_replicas(state_, topic.last()));
+    coordinator.set_serving(serving() - count_failed_replicas(state_.data(), topic.last()));
     // A replica with a slow disk can need longer than one attempt, so the attempts grow longer.
     const std::uint64_t restart_ticks = std::uint64_t{options_.restart_ticks}
                                         << std::min(failover.attempts - 1, kMaxSealDoublings);
@@ -348,7 +339,7 @@ void Failovers::pass_on(NodeId from, const Reply& reply, Output& out) {
     if (!failover.coordinator || failover.coordinator->key() != reply.key) return;
     SealCoordinator& coordinator = *failover.coordinator;
     if (const Segment* const segment = state_.segment(reply.key))
-        coordinator.set_serving(serving() - failed_replicas(state_, *segment));
+        coordinator.set_serving(serving() - count_failed_replicas(state_.data(), *segment));
     const bool knew = coordinator.found().has_value();
     const bool had_heard_all = coordinator.heard_all();
     coordinator.on(from, reply, out);
