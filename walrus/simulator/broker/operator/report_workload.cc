@@ -96,9 +96,15 @@ void ReportWorkload::check_lag(BrokerHost& host) {
 void ReportWorkload::compare_lag(NodeId broker, const std::string& page, std::uint64_t known_end) {
     const nlohmann::json groups = nlohmann::json::parse(page).at("groups");
     if (groups.empty()) return is_stopped_ ? commit() : void();
-    if (groups.at(0).at("lag").is_null()) return;
-    const std::uint64_t lag = groups.at(0).at("lag");
-    const std::uint64_t offset = groups.at(0).at("offsets").at(0).at("offset");
+    // A topic that was restored under another name brings further offsets of the group.
+    const nlohmann::json& rows = groups.at(0).at("offsets");
+    const auto row = std::find_if(rows.begin(), rows.end(), [](const nlohmann::json& each) {
+        return each.at("topic") == kReportedTopic;
+    });
+    if (row == rows.end()) return is_stopped_ ? commit() : void();
+    if (row->at("lag").is_null()) return;
+    const std::uint64_t lag = row->at("lag");
+    const std::uint64_t offset = row->at("offset");
     context_.count("reported lags compared");
     if (!commits_.contains(offset) || offset + lag < known_end || offset + lag > written_)
         context_.fail("wrong-lag",
