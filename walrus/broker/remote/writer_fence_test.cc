@@ -123,6 +123,7 @@ TEST_F(ClonedCluster, OfTwoEqualClustersTheSecondIsFencedAndCanTakeTheBucketBack
         ASSERT_NE(owner->checkpoint(), 0U);
     }
     EXPECT_EQ(last_generation(bucket.store).value(), 4U);
+    EXPECT_EQ(clone.checkpoint(), 0U);
     expect_harmless(clone);
     expect_original_works();
 }

@@ -136,13 +136,14 @@ TEST_F(TopicUpdaterTest, AnUpgradeEndsTheFormerDefaultRotationAndCorrectsStaleQu
     world_.make(3);
     ASSERT_TRUE(world_.create(1, {"t"}));
     ASSERT_TRUE(world_.create(1, {"own", 1, 3, {{"walrus.leader.rotation", "replicas"}}}));
+    restart_with({});
     const auto partition = [&](const char* name) { return world_.state().find_topic(name); };
     cluster::TopicConfig stale = partition("t")->config;
     stale.ack_quorum = 3;
     world_.member(1).propose(
         cluster::UpdateTopic{partition("t")->id, partition("t")->version, stale},
         [](const auto&) {});
-    restart_with({});
+    world_.run_for(500);
     expect_reported("walrus.leader.rotation", "replicas");
     expect_reported("walrus.ack.quorum", "3");
 

@@ -50,6 +50,7 @@ void ClusterMember::Impl::register_after_audit() {
 }
 
 void ClusterMember::Impl::propose_registration() {
+    announce_metadata_limit();  // The limit is then in force when the broker becomes ready.
     const cluster::Node* known = state_.node(options_.id);
     registering_ = true;
     proposals_->add(

@@ -63,10 +63,13 @@ protected:
         return read(at, partition_metrics_page).value();
     }
     void commit(const std::string& group, const std::string& topic, int partitions, Offset offset) {
-        std::vector<broker::OffsetCommit> commits;
-        commits.reserve(static_cast<std::size_t>(partitions));
-        for (int i = 0; i < partitions; ++i) commits.push_back({topic, i, {offset}});
-        await([&](const auto& done) { offsets->commit(group, commits, done); });
+        constexpr int kPerCommit = 500;  // The simulated broker has small Raft entries.
+        for (int first = 0; first < partitions; first += kPerCommit) {
+            std::vector<broker::OffsetCommit> commits;
+            for (int i = first; i < std::min(partitions, first + kPerCommit); ++i)
+                commits.push_back({topic, i, {offset}});
+            await([&](const auto& done) { offsets->commit(group, commits, done); });
+        }
     }
 
     std::string batch_;  // It has two records.

@@ -104,7 +104,7 @@ class Access(Served):
                       json.loads(self.do("users list -o json")))
 
     def test_a_backup_logs_in_with_a_password(self):
-        self.do(f"backup {self.directory / 'backup'}")
+        self.do(f"backup --without-users {self.directory / 'backup'}")
 
 
 if __name__ == "__main__":
