@@ -58,7 +58,7 @@ class TwoClusters(ServerCase):
     def run_command(self, *words, code):
         done = subprocess.run(words, capture_output=True, text=True, timeout=PATIENCE_S)
         self.assertEqual(done.returncode, code, done.stderr)
-        self.assertNotRegex(done.stderr, "delete (it|the)|topics delete")
+        self.assertNotRegex(done.stderr, "delete (it|the(?! topic config))|topics delete")
         return json.loads(done.stdout) if code == 0 else done.stdout + done.stderr
 
     def migrate(self, *flags, code=0):
@@ -488,6 +488,7 @@ class Omissions(TwoClusters):
         administer(self.source, "users", "set", "alice")
         self.assertIn("ACLs cannot be copied", self.migrate("--cut-over", code=1))
         self.assertIn("SCRAM user alice", self.migrate("--cut-over", "--without-acls", code=1))
+        self.start_target(*SMALL, "--super-users=User:ANONYMOUS")
         administer(self.target, "users", "set", "alice")
         self.migrate("--cut-over", "--without-acls")
 

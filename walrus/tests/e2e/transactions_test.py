@@ -43,7 +43,8 @@ class Transactions:
     def restore(self, *topics):
         [target] = start_cluster(os.environ["WALRUSD"], 1)
         self.addCleanup(target.close)
-        cli(target, "restore", self.backups, "--topics", ",".join(topics))
+        cli(target, "restore", self.backups, "--topics", ",".join(topics),
+            "--max-replication-factor=1")
         return target
 
     def producer(self, topic, **settings):

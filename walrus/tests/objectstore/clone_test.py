@@ -35,7 +35,7 @@ class Clone(BucketCase):
         before = {key: self.bucket.read(key) for key in self.bucket.keys()}
         self.nodes[CLONE].wait_for_log(FENCED)
         self.assert_holds(CLONE, "t", range(450))
-        self.fill(CLONE, "t", range(1000, 1200))
+        self.fill(CLONE, "t", range(450, 650))
         self.cli(CLONE, "--yes", "topics", "delete", "t")
         self.assertIn("--take-back", self.cli(CLONE, "doctor", code=1))
         self.assertEqual(self.nodes[CLONE].end(), 0)

@@ -13,7 +13,7 @@ from unittest import mock
 from confluent_kafka import Producer, TopicPartition  # type: ignore
 
 from bucket_case import EARLIEST_LOCAL, LATEST, TIERED, BucketCase
-from buckets import KEYS, exit_without_minio
+from buckets import KEYS, MinioBucket, exit_without_minio
 from lib.committed import committed_offset, consumer_of, read
 from lib.kafka_wire import FETCH, text
 from lib.one_and_three import SMALL
@@ -234,7 +234,8 @@ class Restore(BucketCase):
         for node in self.nodes.values():
             node.kill()
         recover = ("cluster", "recover", f"--data-dir={self.data_dir}", f"--node-id={survivor}")
-        self.assertRegex(self.cli(survivor, *recover, "--dry-run"), r"249 +unknown: cannot read")
+        if self.bucket_kind is MinioBucket:  # This command has no keys for the bucket.
+            self.assertRegex(self.cli(survivor, *recover, "--dry-run"), "249 +unknown: cannot read")
         with mock.patch.dict(os.environ, KEYS):
             report = self.cli(survivor, "--yes", *recover)
         self.assertRegex(report, r"249 +kept: only in the object store")

@@ -86,6 +86,8 @@ class Changes(RemedyCase):
         shutil.rmtree(cluster[3].data_dir)
         cluster[3].start(wait=False)
         self.expect_exit(cluster[3], 78, "choose another node_id")
+        self.assertIn(topic, self.follow(self.expect_finding("segments are under-replicated"),
+                                         "walrus-cli cluster segments"))
         self.follow(self.expect_alert("WalrusTooFewCopies"), "walrus-cli cluster remove", "3")
         cluster.add(4).wait_until_ready()
         self.follow(TROUBLESHOOTING, "walrus-cli cluster repair")

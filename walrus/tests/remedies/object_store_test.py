@@ -52,9 +52,9 @@ class Bucket(RemedyCase):
         self.assertIn(command, self.expect_alert("WalrusCheckpointStale"))
         until(cause, lambda: cause in self.cluster.first.try_run(command).stdout, interval_s=0.2)
 
-    def expect_working_bucket(self):
+    def expect_working_bucket(self, findings="."):
         for broker in self.cluster:
-            self.expect_no_finding(at=broker)
+            self.expect_no_finding(findings, at=broker)
         self.expect_no_alert("WalrusObjectStoreFails")
 
     def test_everything_resumes_when_the_bucket_is_back(self):
@@ -134,7 +134,7 @@ class Bucket(RemedyCase):
             cluster[broker_id].kill()
         self.expect_record(topic)
         self.cli("cluster checkpoint")
-        self.expect_working_bucket()
+        self.expect_working_bucket("^(?!.*under-replicated)")  # It has one broker of three.
 
     def test_a_cluster_takes_its_bucket_back(self):
         cluster = self.start_with_bucket()

@@ -333,7 +333,7 @@ TEST_F(DisksTest, ALostReplicaDoesNotHelpToSealItsSegmentTooEarly) {
 // Only one broker can store the open segment, because the replica on the other one has failed.
 TEST_F(DisksTest, TwoBrokersSealWithoutTheOperatorAfterOneDiskIsReplaced) {
     make({1, 2});
-    const TopicId topic = create("t", {.assigned = {1, 2}}, 1);
+    const TopicId topic = create("t", {.replication_factor = 2}, 1);
     Records written;
     append(topic, written, 6);
     members_.kill(2);
