@@ -201,7 +201,9 @@ void ClusterRecords::answer(const AppendCall& call, const std::function<void(std
         done(encode_answer(AppendAnswer{.error = std::move(error)}));
     };
     ClusterPartitionView* partition = find_partition_(call.topic);
-    if (partition == nullptr) return fail({Errc::kNotFound, "append: the topic is not known here"});
+    // The caller may have newer metadata, and will try again.
+    if (partition == nullptr)
+        return fail({Errc::kNotLeader, "append: the topic is not known here"});
     const auto checked =
         records::check_batch(as_bytes(call.batch.data.text()),
                              core_.max_batch_bytes(core_.topic(call.topic)), records::Gaps::kTaken);

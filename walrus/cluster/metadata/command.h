@@ -19,6 +19,10 @@
 
 namespace walrus::cluster {
 
+// The boot id of a broker that the controller has admitted, and that has not started yet.  From
+// cluster version 9 on, such a broker is down, so no segment is placed on it.
+inline constexpr BootId kAdmittedBoot = ~BootId{0};
+
 // Registers a node, or a new run of it.  `expect_boot` is the boot id registered before, 0 for
 // none: of two runs only the one that saw the other wins.
 struct UpsertNode {

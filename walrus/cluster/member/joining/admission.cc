@@ -131,7 +131,7 @@ void Admission::register_node(const std::shared_ptr<Joining>& joining) {
     const JoinQuestion& question = joining->question;
     parts_.propose(
         cluster::UpsertNode{.id = question.node,
-                            .boot = question.boot,
+                            .boot = cluster::kAdmittedBoot,
                             .disk = question.disk,
                             .peer_address = question.peer_address,
                             .text_address = question.text_address,

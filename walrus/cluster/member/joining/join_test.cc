@@ -43,6 +43,23 @@ protected:
     TestMembers members_{testing::test_seed()};
 };
 
+TEST_F(JoinTest, AnAdmittedBrokerGetsNoSegmentBeforeItHasStarted) {
+    start_first();
+    const cluster::ClusterState& state = members_[1].state();
+    ASSERT_TRUE(
+        members_.run_until([&] { return state.cluster_version() == cluster::kMaxClusterVersion; }));
+    cluster::TopicConfig config = single_config();
+    config.limits.max_records = 1;
+    const cluster::TopicId topic = members_.create_topic(1, "rotating", config);
+    ASSERT_TRUE(members_.join(2, TestMembers::address_of(1)));
+    for (int i = 0; i < 4; ++i) ASSERT_TRUE(members_.append(topic, "record", 500));
+    EXPECT_FALSE(state.node(2)->serves());
+    for (const auto& [number, segment] : state.topic(topic)->segments)
+        EXPECT_FALSE(segment.has_replica(2)) << "segment " << number;
+    ASSERT_TRUE(members_.start(2));
+    EXPECT_TRUE(members_.wait_for_live(2));
+}
+
 TEST_F(JoinTest, ABootstrappedMemberKnowsItsIdentity) {
     EXPECT_FALSE(identity_of(1));
     ASSERT_TRUE(members_.bootstrap(1));

@@ -2,6 +2,7 @@
 #include <limits>
 
 #include "walrus/cluster/metadata/apply/apply.h"
+#include "walrus/cluster/metadata/cluster_version.h"
 #include "walrus/cluster/metadata/mutants.h"
 
 namespace walrus::cluster {
@@ -47,7 +48,10 @@ CommandResult apply_body(ClusterData& data, Index index, const UpsertNode& comma
     node.kafka_address = command.kafka_address;
     node.boot = command.boot;
     node.disk = command.disk;
-    if (node.state != NodeState::kDraining) node.state = NodeState::kLive;
+    const bool has_started =
+        command.boot != kAdmittedBoot || version_state(data).current < kClusterVersion9;
+    if (node.state != NodeState::kDraining)
+        node.state = has_started ? NodeState::kLive : NodeState::kDown;
     node.version = index;
     return {};
 }
