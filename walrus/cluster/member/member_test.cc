@@ -149,6 +149,18 @@ TEST_F(MemberTest, WhatRotsOnOneDiskIsReplacedFromTheOthers) {
     }));
 }
 
+TEST_F(MemberTest, ALoweredReplicationFactorReachesTheOpenSegmentOfAnIdlePartition) {
+    ASSERT_TRUE(members_.make_cluster({1, 2, 3}));
+    const cluster::TopicId id = members_.create_topic(1, "t", triple_config());
+    ASSERT_TRUE(members_.append(id, "record"));
+    const auto partition = [&] { return members_[1].state().topic(id); };
+    ASSERT_TRUE(
+        members_.propose(1, cluster::UpdateTopic{id, partition()->version, single_config()}));
+    EXPECT_TRUE(members_.run_until([&] {
+        return partition()->last().replicas.size() == 1 && partition()->last().ack_quorum == 1;
+    }));
+}
+
 TEST_F(MemberTest, NothingIsAcknowledgedWithoutAQuorum) {
     ASSERT_TRUE(members_.make_cluster({1, 2, 3}));
     const cluster::TopicId topic = members_.create_topic(1, "t", triple_config());

@@ -128,8 +128,8 @@ std::size_t count_failed_replicas(const ClusterData& data, const Segment& segmen
 }
 
 bool is_thin(const ClusterData& data, const Topic& topic) {
-    // With too low an ack quorum, a failover has to fence more replicas than the config implies.
-    if (topic.last().ack_quorum <
+    // With another ack quorum, a write or a failover needs more replicas than the config implies.
+    if (topic.last().ack_quorum !=
         std::min<std::size_t>(topic.config.ack_quorum, topic.last().replicas.size()))
         return true;
     if (is_pinned(topic.config)) {
@@ -138,6 +138,8 @@ bool is_thin(const ClusterData& data, const Topic& topic) {
             allowed += topic.last().has_replica(id) ? 1 : 0;
         const bool has_too_many = topic.last().replicas.size() > allowed;
         if (has_too_many || !awaited_nodes(data, topic.config, topic.last()).empty()) return true;
+    } else if (topic.last().replicas.size() > topic.config.replication_factor) {
+        return true;
     }
     const auto live = std::ranges::count_if(
         topic.last().replicas, [&](const ReplicaId& copy) { return is_live_copy(data, copy); });

@@ -83,7 +83,8 @@ std::size_t count_failed_replicas(const ClusterData& data, const Segment& segmen
 bool may_keep_absent(const ClusterData& data, const std::vector<ReplicaId>& replicas,
                      std::uint32_t ack_quorum);
 
-// The open segment has fewer live copies than its successor would get.
+// Returns true if the open segment should be replaced, because its successor would get more live
+// replicas, or because its replicas or its ack quorum differ from the config.
 bool is_thin(const ClusterData& data, const Topic& topic);
 
 // The open segment acknowledges nothing without a draining node, and its successor would.
