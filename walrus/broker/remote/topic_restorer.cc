@@ -23,7 +23,11 @@ namespace {
 // Returns the stored topic's own configs, and those whose default has changed since.
 Result<TopicSpec> restored_spec(const Core& core, const TopicAdmin& admin,
                                 const TopicRestoreRequest& request, const StoredTopic& stored) {
-    const cluster::TopicConfig& config = stored.partitions.front().config;
+    // A reassignment can give the partitions different factors, and none may lose replicas.
+    const cluster::TopicConfig& config =
+        std::ranges::max_element(stored.partitions, {}, [](const auto& partition) {
+            return partition.config.replication_factor;
+        })->config;
     TopicSpec spec{.name = request.new_name,
                    .partitions = static_cast<std::uint32_t>(stored.partitions.size()),
                    .configs = request.configs};

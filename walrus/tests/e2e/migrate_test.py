@@ -508,6 +508,24 @@ class Omissions(TwoClusters):
             self.assertEqual(self.config("min.insync.replicas"), "1")
             delete_topic(self.new, "t")
 
+    def test_a_restore_keeps_the_highest_replication_factor_of_the_partitions(self):
+        servers = start_cluster(os.environ["WALRUSD"], 2, TOLERATE_PAUSES)
+        for server in servers:
+            self.addCleanup(server.close)
+        self.source = servers[0]
+        self.start_target()
+        self.run_command(*self.cli(self.source), "topics", "create", "t", "-p", "2", "-r", "2",
+                         code=0)
+        with Wire(self.source.kafka) as client:
+            # AlterPartitionReassignments moves partition 0 to broker 1 alone.
+            client.ask(45, 0, b"\0" + struct.pack(">i", 30_000) + b"\2\2t\2"
+                       + struct.pack(">ibi", 0, 2, 1) + b"\0\0\0")
+        describe = (*self.cli(self.source), "topics", "describe", "t")
+        until("the reassignment", lambda: '"replicas": [1]' in json.dumps(
+            self.run_command(*describe, code=0)))
+        self.backup()
+        self.assertIn("replication factor 2", self.restore(code=1))
+
     def test_restored_records_outlive_a_retention_that_they_have_passed(self):
         self.start_source()
         self.start_target(*SMALL, "--retention-check-interval-ms=100")
