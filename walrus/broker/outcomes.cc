@@ -92,6 +92,8 @@ Error command_error(std::string_view what, cluster::Outcome outcome) {
     std::string message = std::string(what) + ": " + cluster::outcome_name(outcome);
     if (outcome == cluster::Outcome::kNotEnoughReplicas)
         message += ": fewer brokers are available than the topic's min.insync.replicas";
+    if (outcome == cluster::Outcome::kLimit)
+        message += ": the cluster has reached one of its limits; `walrus-cli doctor` names it";
     return {errc_of(outcome), std::move(message)};
 }
 

@@ -255,6 +255,10 @@ Status KafkaAdmin::change_topic_config(
     for (const auto& [config, value] : changes) {
         // A broker accepts the replication factor as a config, but does not list it.
         const bool sets_factor = value.has_value() && config == "walrus.replication.factor";
+        if (!sets_factor && config == "walrus.replication.factor")
+            return Error{
+                Errc::kInvalidArgument,
+                what + ": the replication factor cannot be unset; set another one with --replicas"};
         if (!sets_factor &&
             std::ranges::find(*present, config, &ConfigEntry::name) == present->end())
             return Error{Errc::kInvalidArgument, what + ": unknown topic config " + config};

@@ -122,11 +122,10 @@ Result<cluster::ConfigChange> plan_configs(const Core& core, const cluster::Topi
                      "returns them to the brokers, and a low max.compaction.lag.ms starts one"};
     const std::uint32_t factor = config->replication_factor;
     if (factor > first.config.replication_factor && factor > usable_brokers(core))
-        return Error{
-            Errc::kInvalidArgument,
-            fmt::format(
-                "cannot change topic '{}' to replication factor {}: the cluster has {} brokers",
-                first.name, factor, usable_brokers(core))};
+        return Error{Errc::kInvalidArgument,
+                     fmt::format("cannot change topic '{}' to replication factor {}: the cluster "
+                                 "has {} brokers that can take replicas; add or undrain brokers",
+                                 first.name, factor, usable_brokers(core))};
     cluster::ConfigChange change{.config = *config};
     if (const cluster::TopicRecord* const record =
             cluster::find_record(core.state().data(), first.name))

@@ -178,7 +178,8 @@ private:
         if (leaderless > 0)
             add("leaders", Verdict::kWarning,
                 fmt::format("{} partitions are offline (no leader); `walrus-cli cluster brokers` "
-                            "shows which brokers are down",
+                            "shows which brokers are down, and `walrus-cli cluster segments` which "
+                            "replicas are lost",
                             leaderless),
                 {{"leaderless", leaderless}});
     }

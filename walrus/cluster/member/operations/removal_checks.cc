@@ -64,8 +64,8 @@ Status check_remaining_brokers(const cluster::ClusterState& state, cluster::Node
             broker);
     return removal_error(
         "without broker {}, the number of live brokers would be {}, but partition {} needs {} to "
-        "accept writes; add a broker first, or lower the replication factor: topics alter {} "
-        "--replicas {}",
+        "accept writes; add a broker first, or lower the replication factor, together with any "
+        "higher min.insync.replicas: topics alter {} --replicas {}",
         broker, live, demand.partition, demand.brokers, topic_name_of(demand.partition), live);
 }
 
@@ -105,6 +105,13 @@ Status check_replica_can_move(const cluster::ClusterState& state, cluster::NodeI
             "segment {} of partition {} is waiting for offline replicas, so broker {} cannot give "
             "up its replica; start the brokers that are down, or accept the {} with `{}`",
             segment.number, partition, broker, loss,
+            unclean_seal_command(partition, unavailable_brokers(state, segment)));
+    if (has_no_live_replica(state, segment) && state.node(broker)->serves())
+        return removal_error(
+            "broker {} has lost its replica of segment {} of partition {}, and no running broker "
+            "has another; restore its disk or start the brokers that are down, or accept the {} "
+            "with `{}`",
+            broker, segment.number, partition, loss,
             unclean_seal_command(partition, unavailable_brokers(state, segment)));
     if (has_no_live_replica(state, segment))
         return removal_error(

@@ -130,7 +130,7 @@ constexpr auto kDocumentedConfigs = std::to_array<DocumentedConfig>({
      "retention period. Delete the config to let them expire by their timestamps."},
     {"walrus.segment.records",
      "Number of records at which the open segment is sealed. Leadership then moves as "
-     "`walrus.leader.rotation` says."},
+     "`walrus.leader.rotation` says. A change applies from the next segment on."},
 });
 
 }  // namespace
