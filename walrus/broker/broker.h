@@ -191,6 +191,8 @@ public:
     // Returns a number that changes whenever the text is written, or 0 if there is no such text.
     virtual std::uint64_t version(std::string_view name) const = 0;
     virtual std::uint32_t cluster_version() const = 0;
+    // Returns the cluster's max_metadata_bytes.
+    virtual std::uint64_t metadata_limit_bytes() const = 0;
     // Waits until this broker has applied every metadata command that was committed before the
     // call.  kTimeout: no controller has responded.
     virtual void read_barrier(StatusCallback done) = 0;

@@ -3,6 +3,7 @@
 
 #include "walrus/broker/outcomes.h"
 #include "walrus/broker/proposer.h"
+#include "walrus/cluster/metadata/metadata_size.h"
 
 namespace walrus::broker {
 
@@ -39,6 +40,10 @@ public:
     }
     std::uint32_t cluster_version() const override {
         return core_.member == nullptr ? 0 : core_.state().cluster_version();
+    }
+    std::uint64_t metadata_limit_bytes() const override {
+        return core_.member == nullptr ? UINT64_MAX
+                                       : cluster::metadata_limit_bytes(core_.state().data());
     }
 
     void write(std::string name, Edit edit, StatusCallback done) override {

@@ -82,6 +82,9 @@ TEST_F(MetadataLimitTest, TopicsAndGroupMetadataShareTheLimitAndADeletedTopicFre
 TEST_F(MetadataLimitTest, AnExistingTransactionalIdContinuesAtTheLimit) {
     const Transactor producer = init("old");
     ASSERT_NO_FATAL_FAILURE(fill());
+    int group = 0;
+    for (std::size_t bytes = 4'096; bytes > 0; bytes /= 2)  // The groups use up their reserve.
+        while (commit(std::to_string(group), "a", bytes)) ++group;
     write(producer, "a", "record");
     EXPECT_EQ(end(producer, true), ErrorCode::kNone);
     EXPECT_EQ(committed("a"), Texts{"record"});

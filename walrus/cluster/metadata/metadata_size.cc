@@ -76,7 +76,10 @@ MetadataGrowth growth_of_entries(const ClusterData& data, const std::vector<Note
         if (const auto stored = data.notes.find(change.name); stored != data.notes.end())
             freed += entry_memory_bytes(change.name, stored->second.text);
     }
-    return {added - std::min(added, freed), freed > 0};
+    return {added - std::min(added, freed), freed > 0,
+            std::ranges::any_of(changes, [](const Note& change) {
+                return note_kind(change.name) == NoteKind::kTransactions;
+            })};
 }
 
 Status check_growth_fits(const ClusterData& data, const MetadataGrowth& growth) {
@@ -85,7 +88,8 @@ Status check_growth_fits(const ClusterData& data, const MetadataGrowth& growth) 
     const std::uint64_t used_bytes = metadata_bytes(data);
     const std::uint64_t total_bytes = used_bytes + growth.size_bytes;
     const std::uint64_t excess_bytes = total_bytes - std::min(total_bytes, limit_bytes);
-    if (excess_bytes <= (growth.is_update ? limit_bytes / 8 : 0)) return {};
+    const std::uint64_t reserve_bytes = limit_bytes / (growth.is_transaction ? 4 : 8);
+    if (excess_bytes <= (growth.is_update ? reserve_bytes : 0)) return {};
     return Error{Errc::kResourceExhausted,
                  fmt::format("the cluster's metadata takes {} bytes of memory, the change needs {} "
                              "more, and the limit is {}; delete consumer groups or topics, or give "

@@ -31,6 +31,7 @@ std::optional<SetNotes> announce_metadata_limit(const ClusterState& state, NodeI
 struct MetadataGrowth {
     std::uint64_t size_bytes = 0;  // It is 0 if the change frees as much as it adds.
     bool is_update = false;        // The change replaces something that exists.
+    bool is_transaction = false;   // It belongs to a transactional id.
 };
 
 MetadataGrowth growth_of_partitions(std::uint64_t count);
@@ -40,8 +41,9 @@ MetadataGrowth growth_of_offsets(const ClusterData& data, const std::string& gro
 MetadataGrowth growth_of_entries(const ClusterData& data, const std::vector<Note>& changes);
 
 // Fails with kResourceExhausted if the change would exceed the limit.  An update may exceed the
-// limit by an eighth, so that existing groups and transactions continue while new ones are
-// rejected.  The message has the numbers and the remedy, but no subject.
+// limit by an eighth, so that existing groups continue while new ones are rejected.  That of a
+// transaction may exceed it by a quarter, which groups and ACLs cannot use up.  The message has the
+// numbers and the remedy, but no subject.
 Status check_growth_fits(const ClusterData& data, const MetadataGrowth& growth);
 
 }  // namespace walrus::cluster

@@ -244,7 +244,8 @@ Result<broker::Notebook::Texts> AccessStore::plan(const AccessChange& change) co
     if (total_bytes > std::max(limit_bytes(), used_bytes_))
         return Error{Errc::kTooLarge,
                      fmt::format("the stored users, ACLs and quotas would take {} bytes, the limit "
-                                 "at cluster version {} is {}; delete some, or use prefixed ACLs",
+                                 "at cluster version {} is {}; delete some, use prefixed ACLs, or "
+                                 "raise max_metadata_bytes",
                                  total_bytes, notebook_.cluster_version(), limit_bytes())};
     if (writes_pages()) texts[broker::kAccessNote] = next_head(drafts);
     return texts;

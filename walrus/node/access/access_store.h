@@ -33,8 +33,10 @@ public:
     // Returns true if changes are written as pages, which can hold every kind of quota.
     bool writes_pages() const;
     std::uint64_t used_bytes() const { return used_bytes_; }
+    // They can be changed at the limit of the metadata, so they have a share of their own.
     std::uint64_t limit_bytes() const {
-        return writes_pages() ? kMaxAccessBytes : kMaxUnpagedAccessBytes;
+        return std::min(writes_pages() ? kMaxAccessBytes : kMaxUnpagedAccessBytes,
+                        notebook_.metadata_limit_bytes() / 16);
     }
     // Fails with kUnsupported if these quotas need a higher cluster version.
     Status check_storable(const QuotaKey& entity, const protocol::QuotaValues& values) const;

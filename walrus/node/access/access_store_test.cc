@@ -141,6 +141,12 @@ TEST_F(AccessStoreTest, ALimitRejectsTheWholeChangeAndDeletingStillWorks) {
     EXPECT_TRUE(commit(large_user(100, 500'000)));
 }
 
+TEST_F(AccessStoreTest, TheLimitFollowsThatOfTheMetadata) {
+    notebook.limit_bytes = 16 * 100'000;
+    EXPECT_TRUE(commit(large_user(0, 60'000)));
+    EXPECT_THAT(rejection_of(large_user(1, 60'000)), ::testing::HasSubstr("is 100000"));
+}
+
 TEST_F(AccessStoreTest, ThePartsOfABackupBeginWithDenyAclsAndEndWithUsers) {
     add_numbered_acls(100);
     ASSERT_TRUE(
