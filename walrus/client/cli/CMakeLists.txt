@@ -9,7 +9,7 @@ add_library(walrus_client_cli STATIC
   round_trip.cc server_time.cc shared_cursors.cc start_position.cc text_verbs.cc topics.cc
   cluster/trace.cc cluster/scrub.cc cluster/recover.cc cluster/object_store.cc
   checkpoints/checkpoints.cc checkpoints/polled_operation.cc checkpoints/topic_restore.cc
-  cluster/unclean_seal.cc stalled_fetches.cc users.cc wal.cc)
+  cluster/unclean_seal.cc stalled_fetches.cc users.cc wal.cc host_token_search.cc)
 walrus_target(walrus_client_cli COLD)
 target_link_libraries(walrus_client_cli
   PUBLIC  walrus::client walrus::client_backup fmt::fmt nlohmann_json::nlohmann_json

@@ -2,8 +2,10 @@
 
 #include <httplib.h>
 
+#include <algorithm>
 #include <functional>
 
+#include "walrus/client/cli/host_token_search.h"
 #include "walrus/client/cli/print.h"
 #include "walrus/client/connection_settings.h"
 
@@ -64,6 +66,15 @@ Status configure_https(httplib::Client& client, const net::TlsFiles& files,
     return {};
 }
 
+// Makes `client` send the broker's host token, if this user can read it.  Returns false otherwise.
+bool use_host_token(httplib::Client& client, const Address& address, const HttpOptions& options) {
+    const auto found = find_host_token(options.data_directory_patterns, address);
+    if (!found) return false;
+    client.set_hostname_addr_map({{address.host, found->ip_address}});
+    client.set_bearer_token_auth(found->token);
+    return true;
+}
+
 Result<HttpAnswer> ask(const Address& address, const HttpOptions& options,
                        const std::function<httplib::Result(httplib::Client&)>& send) {
     const std::string url = (options.tls ? "https://" : "http://") + address.to_string();
@@ -76,7 +87,20 @@ Result<HttpAnswer> ask(const Address& address, const HttpOptions& options,
     client.set_connection_timeout(seconds, microseconds);
     client.set_read_timeout(seconds, microseconds);
     client.set_write_timeout(seconds, microseconds);
-    const httplib::Result result = send(client);
+    // With a client certificate, the user has chosen a principal, whose ACLs must apply.
+    const bool has_certificate =
+        options.tls && (!options.tls->certificate.empty() ||
+                        std::ranges::any_of(options.properties, [](const std::string& property) {
+                            return property.starts_with("ssl.certificate.") ||
+                                   property.starts_with("ssl.keystore.location");
+                        }));
+    const bool sends_token =
+        !options.token.empty() || (!has_certificate && use_host_token(client, address, options));
+    httplib::Result result = send(client);
+    // A starting broker writes its host token while the request is waiting.
+    if (result && result->status == 401 && !sends_token && !has_certificate &&
+        use_host_token(client, address, options))
+        result = send(client);
     if (!result) return http_error(result.error(), url);
     if (result->status == 401 || result->status == 403) {
         const Json said = Json::parse(result->body, nullptr, false);

@@ -24,6 +24,8 @@ struct HttpOptions {
     std::string token = {};                    // For a server that wants one; "": none.
     std::optional<net::TlsFiles> tls = {};     // Nothing: plain HTTP.
     std::vector<std::string> properties = {};  // The ssl.* ones ("name=value") apply to HTTPS.
+    // Without `token`, these are searched for a host token (host_token_search.h).
+    std::vector<std::string> data_directory_patterns = {};
 };
 
 // kClosed: nobody listens there.  kTimeout: no answer in time.  kFenced: the server does not let

@@ -32,6 +32,8 @@ Environment variables (an option overrides its variable):
   WALRUS_ADDR, WALRUS_KAFKA, WALRUS_ADMIN           --addr, --kafka, --admin
   WALRUS_TLS_CA, WALRUS_TLS_CERT, WALRUS_TLS_KEY    --tls-ca, --tls-cert, --tls-key
   WALRUS_ADMIN_TOKEN                                the bearer token for the admin API
+  WALRUS_DATA_DIR, WALRUS_CONFIG                    where a broker on this host has its host token,
+                                                    which is used if no admin token is given
 
 Results go to standard output. Errors, warnings and progress go to standard error.
 Exit codes: 0 success, 1 failure, 2 usage error, 3 not found, 4 unavailable or timed out,
@@ -54,6 +56,7 @@ void take_environment(const Environment& environment, Context& context) {
     take(environment.admin_address, context.admin_address);
     context.tls = environment.tls;
     context.aws_variables = environment.aws_variables;
+    context.broker_variables = environment.broker_variables;
     context.admin_token = environment.admin_token;
     const std::string state = !environment.state_home.empty() ? environment.state_home
                               : environment.home.empty()      ? ""

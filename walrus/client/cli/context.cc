@@ -113,7 +113,8 @@ Result<TextClient> Context::connect_text() const {
 
 HttpOptions Context::http() const {
     return {timeout_ms, admin_token,
-            admin_address.starts_with("https://") ? std::optional(tls) : std::nullopt, properties};
+            admin_address.starts_with("https://") ? std::optional(tls) : std::nullopt, properties,
+            data_directory_patterns(broker_variables)};
 }
 
 Result<HttpAnswer> Context::get(const std::string& path) const {

@@ -12,6 +12,7 @@
 #include "walrus/base/result.h"
 #include "walrus/client/address.h"
 #include "walrus/client/cli/admin_http.h"
+#include "walrus/client/cli/host_token_search.h"
 #include "walrus/client/kafka_options.h"
 #include "walrus/client/text_client.h"
 
@@ -47,6 +48,7 @@ struct Environment {
     bool dumb_terminal = false;  // TERM=dumb: nothing can be overwritten.
     // HOME, SSL_CERT_FILE and AWS_*, by name.  They give access to the object store.
     std::map<std::string, std::string, std::less<>> aws_variables = {};
+    BrokerVariables broker_variables = {};
 };
 
 struct Context {
@@ -56,8 +58,9 @@ struct Context {
     net::TlsFiles tls;                    // None: both protocols without TLS.
     std::vector<std::string> properties;  // "name=value", of librdkafka.
     Output output = Output::kText;
-    std::string admin_token;  // "": the admin port wants none.
+    std::string admin_token;  // If it is empty, the host token is used if there is one.
     std::map<std::string, std::string, std::less<>> aws_variables;  // As in Environment.
+    BrokerVariables broker_variables;
     std::uint32_t timeout_ms = 10'000;
     bool quiet = false;
     bool yes = false;      // Destructive verbs do not ask.

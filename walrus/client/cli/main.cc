@@ -14,15 +14,23 @@ std::string variable(const char* name) {
     return value == nullptr ? "" : value;
 }
 
-std::map<std::string, std::string, std::less<>> aws_variables() {
+// Returns the variables whose names `is_wanted` accepts.
+std::map<std::string, std::string, std::less<>> variables(bool (*is_wanted)(std::string_view)) {
     std::map<std::string, std::string, std::less<>> found;
     for (char** each = environ; *each != nullptr; ++each) {
         const std::string_view line = *each;
         const std::string name(line.substr(0, line.find('=')));
-        if (name.starts_with("AWS_") || name == "HOME" || name == "SSL_CERT_FILE")
-            found[name] = variable(name.c_str());
+        if (is_wanted(name)) found[name] = variable(name.c_str());
     }
     return found;
+}
+
+bool is_aws_variable(std::string_view name) {
+    return name.starts_with("AWS_") || name == "HOME" || name == "SSL_CERT_FILE";
+}
+
+bool is_broker_variable(std::string_view name) {
+    return name.starts_with("WALRUS_") || name.starts_with("KAFKA_");
 }
 
 }  // namespace
@@ -41,6 +49,7 @@ int main(int argc, char** argv) {
         .home = variable("HOME"),
         .no_colour = !variable("NO_COLOR").empty(),
         .dumb_terminal = variable("TERM") == "dumb",
-        .aws_variables = aws_variables()};
+        .aws_variables = variables(is_aws_variable),
+        .broker_variables = variables(is_broker_variable)};
     return walrus::client::run_command_line(argc, argv, environment);
 }

@@ -44,9 +44,13 @@ std::vector<Need> needs_of(const AdminVisit& visit) {
 
 }  // namespace
 
+bool is_health_check(std::string_view path) {
+    return path == "/livez" || path == "/readyz" || path == "/healthz";
+}
+
 AdminEntry admin_entry(const AdminAccess& access, const AdminVisit& visit) {
     using enum AdminEntry;
-    if (visit.path == "/livez" || visit.path == "/readyz" || visit.path == "/healthz") return kFree;
+    if (is_health_check(visit.path)) return kFree;
     const bool is_here = is_of_this_machine(visit.host);
     const bool is_secret = visit.path == kAccessPath;
     if (access.is_tls_only && !visit.has_tls && !is_here) return kNeedsTls;
@@ -56,10 +60,7 @@ AdminEntry admin_entry(const AdminAccess& access, const AdminVisit& visit) {
         // Without rules that tell them apart, certificates of clients do not stand in for a token.
         if (access.token.empty() && !is_secret) return kFree;
     }
-    if (is_here && !is_secret) return kFree;
-    if (access.knows_clients || !access.token.empty()) return kNeedsProof;
-    if (access.has_rules) return kByRules;
-    return is_secret && !is_here ? kNeedsProof : kFree;
+    return access.is_secured() || (is_secret && !is_here) ? kNeedsProof : kFree;
 }
 
 Status check_admin_rules(Guard& guard, const AdminVisit& visit) {
@@ -68,8 +69,7 @@ Status check_admin_rules(Guard& guard, const AdminVisit& visit) {
             Errc::kClosed,
             "this broker has not loaded the cluster's ACLs yet; try again, or use the admin token"};
     Caller caller(guard, visit.host + ":0");
-    if (!visit.certified.empty() &&
-        !caller.identify_by_certificate([&] { return visit.certified; }))
+    if (!caller.identify_by_certificate([&] { return visit.certified; }))
         return Error{
             Errc::kFenced,
             fmt::format("no rule of ssl_principal_mapping_rules matches the certificate '{}'",

@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "walrus/net/tls/tls_context.h"
 #include "walrus/node/access/caller.h"
@@ -17,6 +18,9 @@ struct AdminAccess {
     bool has_rules = false;
     // A certificate that maps to no principal proves nothing.  Null maps every certificate.
     std::shared_ptr<const PrincipalMapper> mapper = {};
+
+    // Returns true if every request except a health check needs credentials, also from loopback.
+    bool is_secured() const { return knows_clients || has_rules || !token.empty(); }
 };
 
 struct AdminVisit {
@@ -29,8 +33,10 @@ struct AdminVisit {
     std::string restored_as = {};  // The new name in a request to restore a topic, or "".
 };
 
-// Has the secrets of users, so being on this machine does not open it.
+// This endpoint has the SCRAM credentials, so even an unsecured broker serves it only to loopback.
 inline constexpr const char* kAccessPath = "/v1/access";
+
+bool is_health_check(std::string_view path);
 
 enum class AdminEntry : std::uint8_t { kFree, kByRules, kNeedsProof, kNeedsTls };
 AdminEntry admin_entry(const AdminAccess& access, const AdminVisit& visit);

@@ -7,11 +7,16 @@ namespace {
 
 const AdminVisit kFromAfar{.path = "/metrics", .host = "10.0.0.9"};
 
-TEST(AdminAccess, AStrangerNeedsProofAsSoonAsAnybodyIsKnown) {
-    EXPECT_EQ(admin_entry({}, kFromAfar), AdminEntry::kFree);
-    EXPECT_EQ(admin_entry({.has_rules = true}, kFromAfar), AdminEntry::kByRules);
-    EXPECT_EQ(admin_entry({.knows_clients = true}, kFromAfar), AdminEntry::kNeedsProof);
-    EXPECT_EQ(admin_entry({.token = "t", .has_rules = true}, kFromAfar), AdminEntry::kNeedsProof);
+TEST(AdminAccess, WithAnySecurityOnlyHealthChecksAreOpenAlsoOnLoopback) {
+    for (const char* host : {"10.0.0.9", "127.0.0.1", "::1"}) {
+        const AdminVisit metrics{.path = "/metrics", .host = host};
+        EXPECT_EQ(admin_entry({}, metrics), AdminEntry::kFree);
+        for (const AdminAccess& access : {AdminAccess{.token = "t"}, AdminAccess{.has_rules = true},
+                                          AdminAccess{.knows_clients = true}}) {
+            EXPECT_EQ(admin_entry(access, metrics), AdminEntry::kNeedsProof);
+            EXPECT_EQ(admin_entry(access, {.path = "/readyz", .host = host}), AdminEntry::kFree);
+        }
+    }
 }
 
 TEST(AdminAccess, ACertificateStandsInForTheTokenOnlyUnderRules) {

@@ -14,7 +14,9 @@
 
 #include "walrus/base/clock.h"
 #include "walrus/base/text.h"
+#include "walrus/client/host_token.h"
 #include "walrus/node/admin/admin_documents.h"
+#include "walrus/node/admin/admin_gate.h"
 #include "walrus/node/admin/backup_endpoints.h"
 #include "walrus/node/admin/exposition.h"
 #include "walrus/node/admin/http_errors.h"
@@ -23,7 +25,6 @@
 #include "walrus/node/admin/loop_answer.h"
 #include "walrus/node/admin/status_page.h"
 #include "walrus/node/remote/object_store_routes.h"
-#include "walrus/protocol/base64.h"
 
 namespace walrus::node {
 namespace {
@@ -75,14 +76,6 @@ bool read_number(const HttpRequest& request, const char* name, std::uint64_t& va
     return false;
 }
 
-// Takes as long wherever they differ.
-bool is_same(std::string_view given, std::string_view wanted) {
-    std::size_t differences = given.size() ^ wanted.size();
-    for (std::size_t i = 0; i < given.size(); ++i)
-        differences |= static_cast<unsigned char>(given[i] ^ wanted[i % wanted.size()]);
-    return differences == 0;
-}
-
 HttpQueue classify(std::string_view method, std::string_view path) {
     if (path == "/livez") return HttpQueue::kLiveness;
     if (path == "/readyz" || path == "/healthz") return HttpQueue::kReadiness;
@@ -106,9 +99,7 @@ public:
     std::uint16_t port() const override { return port_; }
     void set_access(AdminAccess access, AllowedHosts hosts) override {
         http_.set_tls(access.tls);
-        const std::scoped_lock lock(access_mutex_);
-        access_ = std::move(access);
-        allowed_hosts_ = std::move(hosts);
+        gate_.set_access(std::move(access), std::move(hosts));
     }
     void serve(const AdminSource& source) override;
     void finish_startup() override { http_.finish_startup(); }
@@ -123,8 +114,6 @@ private:
     HttpResponse respond(HttpRequest& request);
     // Makes the waiting and all later requests fail with 503.
     void leave_loop();
-    // Returns false, and fills in the response, if the Host header names another host.
-    bool check_host(const HttpRequest& request, HttpResponse& response);
     void liveness(HttpResponse& response);
     void metrics(HttpResponse& response);
     // False: the response says why.
@@ -147,7 +136,6 @@ private:
     void route_operations();
     void route_access();
     void advance_cursor(const HttpRequest& request, HttpResponse& response);
-    AdminEntry entry_of(const HttpRequest& request, AdminVisit& visit);
     bool ask_rules(const AdminVisit& visit, HttpResponse& response);
     void operate(const OperationRequest& request, HttpResponse& response);
     void health(const HttpRequest& request, HttpResponse& response);
@@ -163,9 +151,8 @@ private:
     const std::shared_ptr<std::atomic<std::uint64_t>> alive_until_ns_ =
         std::make_shared<std::atomic<std::uint64_t>>(0);
 
-    std::mutex access_mutex_;
-    AdminAccess access_;
-    AllowedHosts allowed_hosts_;
+    // It is destroyed before the listener, so the host token never names a free port.
+    AdminGate gate_;
 
     std::mutex mutex_;
     bool has_left_ = false;        // Under mutex_.
@@ -186,6 +173,10 @@ Status HttpServer::bind(const std::string& host, std::uint16_t port) {
 
 void HttpServer::serve(const AdminSource& source) {
     source_ = &source;
+    const Config& config = source.config.config;
+    gate_.offer_host_token(
+        fmt::format("{}/{}{}", config.data_dir, client::kHostTokenFilePrefix, config.node_id),
+        http_.ip_address(), port_);
     http_.start([this](HttpRequest& request) { return respond(request); });
 }
 
@@ -335,68 +326,13 @@ HttpResponse HttpServer::respond(HttpRequest& request) {
     return response;
 }
 
-// A browser says where a page comes from: no page of others may change the cluster.
 bool HttpServer::admit(const HttpRequest& request, HttpResponse& response) {
-    if (request.method == "POST" && !request.header_values("Origin").empty()) {
-        refuse(response, 403,
-               "a POST request with an Origin header is rejected, so that web pages cannot change "
-               "the cluster; use walrus-cli or curl");
-        return false;
-    }
-    AdminVisit visit{.changes = request.method != "GET" && request.method != "HEAD",
-                     .path = request.path,
-                     .host = request.peer_address,
-                     .has_tls = request.certified_name.has_value(),
-                     .certified = request.certified_name.value_or(""),
-                     .restored_as = request.param("as")};
-    const AdminEntry entry = entry_of(request, visit);
-    // A request that lacks required credentials gets 401 under any name, so that a browser prompts.
-    const bool is_anonymous = !visit.has_token && visit.certified.empty() &&
-                              (entry == AdminEntry::kFree || entry == AdminEntry::kByRules);
-    const HttpQueue queue = classify(request.method, request.path);
-    const bool is_probe = (queue == HttpQueue::kLiveness || queue == HttpQueue::kReadiness) &&
-                          !request.has_param("verbose");
-    if (is_anonymous && !is_probe && !check_host(request, response)) return false;
-    switch (entry) {
-        case AdminEntry::kFree: return true;
-        case AdminEntry::kByRules: return ask_rules(visit, response);
-        case AdminEntry::kNeedsTls:
-            refuse(response, 403,
-                   "requests from other hosts must use https://, because admin_tls_only is set");
-            return false;
-        case AdminEntry::kNeedsProof: break;
-    }
-    response.headers.emplace_back("WWW-Authenticate", "Basic realm=\"walrus\"");
-    refuse(response, 401,
-           "authentication required: send the token from admin_token_file as 'Authorization: "
-           "Bearer TOKEN' (walrus-cli --admin-token-file; in a browser, as the password of the "
-           "user walrus), or use https:// with a client certificate that the ACLs authorize");
+    const AdminGate::Verdict verdict = gate_.check(request);
+    if (verdict.error_status == 0) return !verdict.needs_acls || ask_rules(verdict.visit, response);
+    if (verdict.error_status == 401)
+        response.headers.emplace_back("WWW-Authenticate", "Basic realm=\"walrus\"");
+    refuse(response, verdict.error_status, verdict.error);
     return false;
-}
-
-bool HttpServer::check_host(const HttpRequest& request, HttpResponse& response) {
-    const std::scoped_lock lock(access_mutex_);
-    for (const std::string& host : request.header_values("Host")) {
-        if (allowed_hosts_.allows(host)) continue;
-        refuse(response, 403,
-               fmt::format(
-                   "Host '{}' is not a name of this broker; use an IP address or an advertised "
-                   "name, send the admin token, or add the name to admin_allowed_hosts",
-                   host));
-        return false;
-    }
-    return true;
-}
-
-AdminEntry HttpServer::entry_of(const HttpRequest& request, AdminVisit& visit) {
-    const std::scoped_lock lock(access_mutex_);
-    const std::string& token = access_.token;
-    const std::string given = request.header("Authorization");
-    // A person's browser asks for a name, too.
-    const std::string in_browser = "Basic " + protocol::base64_encode("walrus:" + token);
-    visit.has_token =
-        !token.empty() && (is_same(given, "Bearer " + token) || is_same(given, in_browser));
-    return admin_entry(access_, visit);
 }
 
 bool HttpServer::ask_rules(const AdminVisit& visit, HttpResponse& response) {

@@ -111,6 +111,16 @@ Result<std::uint16_t> HttpListener::open(const std::string& host, std::uint16_t 
     return bound_port(listen_fd_);
 }
 
+std::string HttpListener::ip_address() const {
+    sockaddr_storage storage{};
+    auto* const address = reinterpret_cast<sockaddr*>(&storage);
+    socklen_t size = sizeof storage;
+    std::array<char, NI_MAXHOST> host{};
+    ::getsockname(listen_fd_, address, &size);
+    ::getnameinfo(address, size, host.data(), host.size(), nullptr, 0, NI_NUMERICHOST);
+    return host.data();
+}
+
 void HttpListener::start(Handle handle) {
     handle_ = std::move(handle);
     const auto add_worker = [this](HttpQueue queue) {

@@ -51,6 +51,8 @@ public:
     // Listens and returns the port.  Connections wait in the kernel until start().  kBusy: the port
     // is in use.  kInvalidArgument: `host` is not an address of this host.  kIo: no descriptor.
     Result<std::uint16_t> open(const std::string& host, std::uint16_t port);
+    // Returns the IP address to which open() has bound the listener.
+    std::string ip_address() const;
     // Starts the threads.
     void start(Handle handle);
     // Sends the responses in flight, for at most a second, and joins the threads.

@@ -47,6 +47,7 @@ set(programs
   fetch_sessions_test
   groups_test
   growth_test
+  host_token_test
   kafka_python_test
   kcat_test
   keeping_test

@@ -104,7 +104,8 @@ class Access(Served):
                       json.loads(self.do("users list -o json")))
 
     def test_a_backup_logs_in_with_a_password(self):
-        self.do(f"backup --without-users {self.directory / 'backup'}")
+        token = self.servers[0].data_dir / "host-token-1"
+        self.do(f"backup {self.directory / 'backup'} --admin-token-file={token}")
 
 
 if __name__ == "__main__":

@@ -55,10 +55,10 @@ class AdminToken(Served):
         in_browser = base64.b64encode(b"walrus:first").decode()
         self.assertEqual(self.status("/", f"Basic {in_browser}"), 200)
 
-    def test_health_and_this_machine_are_free(self) -> None:
+    def test_only_health_checks_are_free_also_on_loopback(self) -> None:
         for path in ("/livez", "/readyz"):
             self.assertEqual(self.status(path), 200, path)
-        self.assertEqual(self.status("/v1/topics", host="127.0.0.1"), 200)
+        self.assertEqual(self.status("/v1/topics", host="127.0.0.1"), 401)
 
     def test_the_command_line_takes_it(self) -> None:
         command = [os.environ["WALRUS_CLI"], "--admin", f"{ADDRESS}:{self.port}"]

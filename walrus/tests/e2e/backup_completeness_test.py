@@ -19,14 +19,15 @@ from lib.walrusd_process import PATIENCE_S, Walrusd
 GROUP_AUTHORIZATION_FAILED, LEADER_NOT_AVAILABLE, COORDINATOR_LOAD_IN_PROGRESS = 30, 5, 14
 
 
-def run_cli(*arguments: str, stdin: str = "") -> subprocess.CompletedProcess:
+def run_cli(*arguments: str, stdin: str = "",
+            environment: dict[str, str] | None = None) -> subprocess.CompletedProcess:
     return subprocess.run([os.environ["WALRUS_CLI"], *arguments], input=stdin, capture_output=True,
-                          text=True, timeout=2 * PATIENCE_S)
+                          text=True, timeout=2 * PATIENCE_S, env=environment)
 
 
 def cli(server: Walrusd, *arguments: str, stdin: str = "") -> subprocess.CompletedProcess:
-    done = run_cli("--kafka", server.kafka, "--addr", server.client, "--admin", server.admin,
-                   "--timeout", f"{PATIENCE_S}s", *arguments, stdin=stdin)
+    done = run_cli("--timeout", f"{PATIENCE_S}s", *arguments, stdin=stdin,
+                   environment=server.cli_environment())
     assert done.returncode == 0, f"{arguments}: {done.stderr}"
     return done
 

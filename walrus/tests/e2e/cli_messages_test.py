@@ -114,8 +114,9 @@ class PartlyEnforcedAcls(CliCase):
                     f"--join=127.0.0.1:{peer}")]
 
     def test_acls_add_and_list_name_the_broker_that_does_not_enforce_them(self) -> None:
-        self.until("both brokers", lambda: self.cli("cluster", "nodes").count("live") == 2)
-        self.cli("cluster", "transfer", "--controller", "--to", "1")
+        cluster = (f"--admin-token-file={self.servers[0].data_dir}/host-token-1", "cluster")
+        self.until("both brokers", lambda: self.cli(*cluster, "nodes").count("live") == 2)
+        self.cli(*cluster, "transfer", "--controller", "--to", "1")
         acl = ("deny", "bob", "write", "topic:a,b")
         for command in (("add", *acl), ("list",)):
             self.assertRegex(self.cli("--quiet", "acls", *command), "topic:a .*\n.*topic:b ")

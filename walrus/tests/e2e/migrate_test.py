@@ -13,6 +13,7 @@ import subprocess
 import tempfile
 import time
 import unittest
+from pathlib import Path
 
 from confluent_kafka import Consumer, Producer, TopicPartition
 
@@ -52,8 +53,10 @@ class TwoClusters(ServerCase):
 
     @staticmethod
     def cli(server):
+        token = [f"--admin-token-file={path}"
+                 for path in Path(server.data_dir).glob("host-token-*")]
         return [os.environ["WALRUS_CLI"], "--kafka", server.kafka, "--admin", server.admin,
-                "--addr", server.client, "-o", "json"]
+                "--addr", server.client, *token, "-o", "json"]
 
     def run_command(self, *words, code):
         done = subprocess.run(words, capture_output=True, text=True, timeout=PATIENCE_S)

@@ -124,7 +124,8 @@ class ConcurrentCopies(ServerCase):
     def test_a_shared_cursor_is_only_moved_forward(self):
         def advance(topic, offset):
             url = f"http://{self.source.admin}/v1/topics/{topic}/advance-cursor?to={offset}"
-            urllib.request.urlopen(url, data=b"", timeout=PATIENCE_S).close()
+            request = urllib.request.Request(url, b"", self.source.admin_headers())
+            urllib.request.urlopen(request, timeout=PATIENCE_S).close()
 
         for offset in (5, 5, 1):
             advance("t", offset)

@@ -85,7 +85,9 @@ class Authentication(SecurityCase):
         token = self.write_file("token", "0123456789abcdef" * 4)
         broker.reload(admin_token_file=token)
         self.assertEqual(status(), 401)
-        self.expect_finding("^settings: ", broker)
+        wrong = self.write_file("wrong-token", "wrong")
+        self.expect_finding("^settings: ", broker, f"--admin-token-file {wrong}")
+        self.expect_no_finding(at=broker)  # doctor reads the host token.
         self.assertEqual(status(Authorization=f"Bearer {token.read_text()}"), 200)
         self.expect_no_finding(at=broker, options=f"--admin-token-file {token}")
 

@@ -101,7 +101,7 @@ class ClusterCase(ServerCase):
     def post(self, number: int, path: str) -> tuple[int, str]:
         """Calls an admin operation.  Returns the HTTP status and the message or error."""
         url = f"http://{self.nodes[number].admin}{path}"
-        request = urllib.request.Request(url, data=b"", method="POST")
+        request = urllib.request.Request(url, data=b"", headers=self.nodes[number].admin_headers())
         try:
             with urllib.request.urlopen(request, timeout=PATIENCE_S) as response:
                 return response.status, json.loads(response.read())["message"]

@@ -179,15 +179,24 @@ class Walrusd:
     def text_client(self) -> TextClient:
         return TextClient(f"127.0.0.1:{self.port('client')}")
 
+    def admin_headers(self) -> dict[str, str]:
+        """Returns the header with the host token, if the server is secured."""
+        for path in Path(self.data_dir).glob("host-token-*"):
+            token, _, port, _ = path.read_text().split()
+            if port == self.admin.rpartition(":")[2]:
+                return {"Authorization": f"Bearer {token}"}
+        return {}
+
     def get(self, path: str) -> str:
         """Returns the response of an admin endpoint.  Raises HTTPError for an error status."""
-        with urllib.request.urlopen(f"http://{self.admin}{path}", timeout=PATIENCE_S) as response:
+        request = urllib.request.Request(f"http://{self.admin}{path}", headers=self.admin_headers())
+        with urllib.request.urlopen(request, timeout=PATIENCE_S) as response:
             return str(response.read().decode())
 
     def cli_environment(self) -> dict[str, str]:
         """Returns an environment in which walrus-cli connects to this server."""
         return clean_environment(WALRUS_ADDR=self.client, WALRUS_KAFKA=self.kafka,
-                                 WALRUS_ADMIN=self.admin)
+                                 WALRUS_ADMIN=self.admin, WALRUS_DATA_DIR=str(self.data_dir))
 
     def resident_bytes(self) -> int:
         assert self.process
