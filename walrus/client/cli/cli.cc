@@ -14,6 +14,7 @@
 #include "walrus/client/cli/line_source.h"
 #include "walrus/client/cli/verbs.h"
 #include "walrus/client/missing_value.h"
+#include "walrus/protocol/properties_text.h"
 
 namespace walrus::client {
 namespace {
@@ -31,6 +32,7 @@ Examples:
 Environment variables (an option overrides its variable):
   WALRUS_ADDR, WALRUS_KAFKA, WALRUS_ADMIN           --addr, --kafka, --admin
   WALRUS_TLS_CA, WALRUS_TLS_CERT, WALRUS_TLS_KEY    --tls-ca, --tls-cert, --tls-key
+  WALRUS_SASL_PASSWORD                              the SASL password, as in --sasl-password-file
   WALRUS_ADMIN_TOKEN                                the bearer token for the admin API
   WALRUS_DATA_DIR, WALRUS_CONFIG                    where a broker on this host has its host token,
                                                     which is used if no admin token is given
@@ -44,6 +46,8 @@ struct RawOptions {
     std::string output = "text";
     std::string timeout = "10s";
     std::string admin_token_file;
+    std::string sasl_password_file;
+    std::string property_file;
     bool no_colour = false;
 };
 
@@ -92,6 +96,10 @@ void add_global_options(CLI::App& app, Context& context, RawOptions& raw) {
     app.add_option("-X,--property", context.properties,
                    "Set a librdkafka property (name=value), such as sasl.username=alice")
         ->allow_extra_args(false);
+    app.add_option("--property-file", raw.property_file,
+                   "File with one librdkafka property (name=value) per line, which -X overrides");
+    app.add_option("--sasl-password-file", raw.sasl_password_file,
+                   "File whose first line is the SASL password of the user in sasl.username");
     app.add_flag("-q,--quiet", context.quiet, "Print only results, warnings and errors");
     app.add_flag("-y,--yes", context.yes,
                  "Do not ask for confirmation before destructive operations");
@@ -142,6 +150,32 @@ int explain(const CLI::App& app, const CLI::ParseError& error) {
     return static_cast<int>(ExitCode::kUsage);
 }
 
+// Adds the properties of the environment and the files, which other users cannot see in the
+// process list.  The last value of a property counts.
+Status add_secret_properties(const RawOptions& raw, const Environment& environment,
+                             Context& context) {
+    std::vector<std::string> added;
+    if (!environment.sasl_password.empty())
+        added.push_back("sasl.password=" + environment.sasl_password);
+    if (!raw.property_file.empty()) {
+        auto source = LineSource::open(raw.property_file);
+        const Result<std::string> text = source ? source->rest() : source.error();
+        if (!text)
+            return Error{Errc::kInvalidArgument,
+                         fmt::format("cannot read --property-file {}: {}", raw.property_file,
+                                     text.error().message)};
+        for (const protocol::PropertyLine& line : protocol::property_lines(*text, false))
+            added.push_back(fmt::format("{}={}", line.name(), line.value()));
+    }
+    if (!raw.sasl_password_file.empty()) {
+        const auto password = read_secret("--sasl-password-file", raw.sasl_password_file);
+        if (!password) return password.error();
+        added.push_back("sasl.password=" + *password);
+    }
+    context.properties.insert(context.properties.begin(), added.begin(), added.end());
+    return {};
+}
+
 Status finish_context(const RawOptions& raw, const Environment& environment, Context& context) {
     if (raw.output == "json") context.output = Output::kJson;
     if (raw.output == "jsonl") context.output = Output::kJsonLines;
@@ -149,14 +183,11 @@ Status finish_context(const RawOptions& raw, const Environment& environment, Con
     if (!timeout) return timeout.error();
     context.timeout_ms = *timeout;
     if (!raw.admin_token_file.empty()) {
-        auto token = read_first_line(raw.admin_token_file);
-        if (!token || token->empty())
-            return Error{Errc::kInvalidArgument,
-                         fmt::format("cannot read a token from --admin-token-file {}: {}",
-                                     raw.admin_token_file,
-                                     token ? "the first line is empty" : token.error().message)};
+        auto token = read_secret("--admin-token-file", raw.admin_token_file);
+        if (!token) return token.error();
         context.admin_token = std::move(*token);
     }
+    WALRUS_RETURN_IF_ERROR(add_secret_properties(raw, environment, context));
     context.stdout_terminal = ::isatty(STDOUT_FILENO) == 1;
     context.colours = context.stdout_terminal && !raw.no_colour && !environment.no_colour &&
                       !environment.dumb_terminal;

@@ -41,6 +41,7 @@ struct Environment {
     std::string kafka_address;   // WALRUS_KAFKA
     std::string admin_address;   // WALRUS_ADMIN
     std::string admin_token;     // WALRUS_ADMIN_TOKEN
+    std::string sasl_password;   // WALRUS_SASL_PASSWORD
     net::TlsFiles tls;           // WALRUS_TLS_CA, WALRUS_TLS_CERT, WALRUS_TLS_KEY
     std::string state_home;      // XDG_STATE_HOME
     std::string home;            // HOME

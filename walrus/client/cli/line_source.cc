@@ -80,6 +80,14 @@ Status LineSource::drop_marks(std::string_view& line, bool has_end) {
     return {};
 }
 
+Result<std::string> read_secret(std::string_view option, const std::string& path) {
+    Result<std::string> line = read_first_line(path);
+    if (line && !line->empty()) return line;
+    return Error{Errc::kInvalidArgument,
+                 fmt::format("cannot read a secret from {} {}: {}", option, path,
+                             line ? "the first line is empty" : line.error().message)};
+}
+
 Result<std::string> read_first_line(const std::string& path) {
     auto source = LineSource::open(path);
     if (!source) return std::move(source).error();

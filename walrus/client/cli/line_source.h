@@ -57,5 +57,8 @@ private:
 // Returns the first line of a file, or of standard input for "-", without a byte order mark or line
 // ending.  Returns "" for empty input.  Fails as LineSource does.
 Result<std::string> read_first_line(const std::string& path);
+// Returns the first line of the file that a command-line option names.  Fails with kInvalidArgument
+// if the file cannot be read or that line is empty.
+Result<std::string> read_secret(std::string_view option, const std::string& path);
 
 }  // namespace walrus::client

@@ -42,6 +42,7 @@ int main(int argc, char** argv) {
         .kafka_address = variable("WALRUS_KAFKA"),
         .admin_address = variable("WALRUS_ADMIN"),
         .admin_token = variable("WALRUS_ADMIN_TOKEN"),
+        .sasl_password = variable("WALRUS_SASL_PASSWORD"),
         .tls = {.certificate = variable("WALRUS_TLS_CERT"),
                 .key = variable("WALRUS_TLS_KEY"),
                 .authority = variable("WALRUS_TLS_CA")},

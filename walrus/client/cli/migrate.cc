@@ -9,6 +9,7 @@
 #include "walrus/base/clock.h"
 #include "walrus/client/backup/migration/migration.h"
 #include "walrus/client/cli/copy_options.h"
+#include "walrus/client/cli/line_source.h"
 #include "walrus/client/cli/print.h"
 #include "walrus/client/cli/verbs.h"
 #include "walrus/client/connection_settings.h"
@@ -22,6 +23,7 @@ struct MigrateArguments {
     std::string mechanism = "SCRAM-SHA-256";
     std::string username;
     std::string password;
+    std::string password_file;
     std::vector<std::string> properties;
     backup::MigrationOptions options;
     std::optional<backup::RetentionMode> retention;
@@ -244,9 +246,14 @@ ExitCode migrate_cluster(const Context& context, MigrateArguments arguments) {
                       .timeout_ms = context.timeout_ms,
                       .client_id = "walrus-migrate"};
     if (!arguments.tls.empty()) from.tls = arguments.tls;
+    const Result<std::string> password =
+        arguments.password_file.empty()
+            ? Result<std::string>(arguments.password)
+            : read_secret("--from-sasl-password-file", arguments.password_file);
+    if (!password) return context.fail(password.error());
     from.properties = {{"sasl.mechanism", arguments.mechanism},
                        {"sasl.username", arguments.username},
-                       {"sasl.password", arguments.password}};
+                       {"sasl.password", *password}};
     if (const Status added = add_properties(from, arguments.properties); !added)
         return context.fail(added.error());
     const auto source = KafkaNodes::open(from);
@@ -288,6 +295,10 @@ void add_source_options(CLI::App* command, MigrateArguments* arguments) {
                         "SASL user name for the source");
     command->add_option("--from-sasl-password", arguments->password, "SASL password for the source")
         ->envname("WALRUS_FROM_SASL_PASSWORD");
+    command
+        ->add_option("--from-sasl-password-file", arguments->password_file,
+                     "File whose first line is the SASL password for the source")
+        ->type_name("FILE");
     command
         ->add_option("--from-property", arguments->properties,
                      "Set a librdkafka connection property (name=value) for the source, as -X does "

@@ -38,6 +38,27 @@ class ConnectionSettings(ServerCase):
                                          "security.protocol=SASL_PLAINTEXT", "linger.ms=1"), {0})
         self.assertEqual(self.exit_codes(*user, "no.such.property=1"), {2})
 
+    def test_the_password_can_stay_off_the_command_line(self) -> None:
+        users = subprocess.check_output([os.environ["WALRUS_CLI"], "users", "line", "alice"],
+                                        input="se cret=", text=True)
+        server = self.start(*SMALL, "--client-login=required",
+                            f"--client-users={self.write('users', users)}")
+
+        def exit_code(*flags: str, **variables: str) -> int:
+            return subprocess.run([os.environ["WALRUS_CLI"], *flags, "quotas", "list"],
+                                  env={**server.cli_environment(), **variables},
+                                  capture_output=True).returncode
+
+        user = ("-X", "sasl.username=alice")
+        password = "--sasl-password-file=" + self.write("password", "se cret=\r\n")
+        properties = self.write("client", "# Alice\nsasl.username=alice\nsasl.password=se cret=\n")
+        self.assertEqual(exit_code(*user, WALRUS_SASL_PASSWORD="se cret="), 0)
+        self.assertEqual(exit_code(*user, password, WALRUS_SASL_PASSWORD="wrong"), 0)
+        self.assertEqual(exit_code(f"--property-file={properties}"), 0)
+        self.assertNotEqual(exit_code(f"--property-file={properties}", "-X", "sasl.password=no"), 0)
+        self.assertEqual(exit_code(*user, "--sasl-password-file=" + self.write("empty", "")), 2)
+        self.assertEqual(exit_code(f"--property-file={self.directory}/missing"), 2)
+
     def test_tls_properties(self) -> None:
         self.commands = [*self.commands, "register t", "cluster brokers"]
         ours, theirs = (Authority(Path(self.directory, name)) for name in ("ours", "theirs"))
