@@ -4,7 +4,7 @@ walrus_room(base
           big_endian.h bytes.h clock.h compact_map.h crc32c.h
           defect.h fields.h log.h mutex.h payload.h plausible_time.h printable.h random.h result.h
           ring_queue.h strong.h text.h thread_name.h ticket_table.h varint.h wire.h lookup_cache.h
-          stall_timer.h tight_growth.h relaxed_counter.h
+          stall_timer.h tight_growth.h relaxed_counter.h log_fields.h
   SOURCES amount.cc clock.cc crc32c.cc log.cc plausible_time.cc random.cc result.cc
   DEPS         Threads::Threads
   PRIVATE_DEPS PkgConfig::isal fmt::fmt

@@ -8,12 +8,15 @@
 #include <string>
 #include <utility>
 
+#include "walrus/base/log_fields.h"
+
 namespace walrus {
 namespace {
 
 struct Sink {
     std::mutex mutex;
     LogSink write;
+    std::span<const LogField> fields;  // These belong to the event that `write` is handling.
 };
 
 // Never destroyed, so that destructors of other static objects may still log.
@@ -64,16 +67,35 @@ void set_log_sink(LogSink new_sink) {
 LogSink stderr_log_sink(LogLevel least) {
     return [least](LogLevel level, std::string_view message) {
         if (level < least) return;
-        std::string line = fmt::format("level={} msg=\"", log_level_name(level));
-        append_escaped(line, message);
-        line += "\"\n";
+        const std::string line = fmt::format("level={} {}\n", log_level_name(level),
+                                             format_logfmt(message, current_log_fields()));
         std::fwrite(line.data(), 1, line.size(), stderr);
     };
 }
 
 void log(LogLevel level, std::string_view message) {
+    log(level, message, {});
+}
+
+void log(LogLevel level, std::string_view message, std::span<const LogField> fields) {
     const std::scoped_lock lock(sink().mutex);
+    sink().fields = fields;
     if (sink().write) sink().write(level, message);
+    sink().fields = {};
+}
+
+std::span<const LogField> current_log_fields() {
+    return sink().fields;
+}
+
+std::string format_logfmt(std::string_view message, std::span<const LogField> fields) {
+    std::string text = "msg=\"";
+    append_escaped(text, message);
+    for (const LogField& field : fields) {
+        text.append("\" ").append(field.name).append("=\"");
+        append_escaped(text, field.value);
+    }
+    return text + '"';
 }
 
 }  // namespace walrus

@@ -37,7 +37,7 @@ walrus_room(node
           platform/system_platform.cc
           admin/admin_page.cc admin/http_body_stream.cc admin/listings.cc admin/partition_metrics.cc
           advertised_addresses.cc config/logging_settings.cc
-          admin/admin_gate.cc admin/host_token_file.cc
+          admin/admin_audit.cc admin/admin_gate.cc admin/host_token_file.cc
   DEPS    walrus::base walrus::broker walrus::env walrus::net walrus::node_access walrus::node_kafka
           walrus::node_text walrus::protocol walrus::records walrus::wal
   PRIVATE_DEPS fmt::fmt nlohmann_json::nlohmann_json tomlplusplus::tomlplusplus PkgConfig::zlib

@@ -18,36 +18,19 @@ std::string timestamp(std::uint64_t wall_ms) {
     return fmt::format("{:%Y-%m-%dT%H:%M:%S}.{:03}Z", fmt::gmtime(seconds), wall_ms % 1000);
 }
 
-// One event stays one line, and quotes cannot end the message early.
-std::string escaped(std::string_view message) {
-    std::string out;
-    for (const char c : message) {
-        switch (c) {
-            case '"': out += "\\\""; break;
-            case '\\': out += "\\\\"; break;
-            case '\n': out += "\\n"; break;
-            default:
-                if (const auto code = static_cast<unsigned char>(c); code < 0x20) {
-                    out += fmt::format("\\x{:02x}", unsigned{code});
-                } else {
-                    out += c;
-                }
-        }
-    }
-    return out;
-}
-
 }  // namespace
 
 std::string format_log_line(LogFormat format, std::uint64_t wall_ms, std::uint32_t node_id,
-                            LogLevel level, std::string_view message) {
+                            LogLevel level, std::string_view message,
+                            std::span<const LogField> fields) {
     if (format == LogFormat::kLogfmt)
-        return fmt::format("ts={} level={} node={} msg=\"{}\"\n", timestamp(wall_ms),
-                           log_level_name(level), node_id, escaped(message));
-    const nlohmann::ordered_json line = {{"ts", timestamp(wall_ms)},
-                                         {"level", log_level_name(level)},
-                                         {"node", node_id},
-                                         {"msg", message}};
+        return fmt::format("ts={} level={} node={} {}\n", timestamp(wall_ms), log_level_name(level),
+                           node_id, format_logfmt(message, fields));
+    nlohmann::ordered_json line = {{"ts", timestamp(wall_ms)},
+                                   {"level", log_level_name(level)},
+                                   {"node", node_id},
+                                   {"msg", message}};
+    for (const LogField& field : fields) line[std::string(field.name)] = field.value;
     return line.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace) + "\n";
 }
 
@@ -63,7 +46,8 @@ Result<LogSink> make_log_sink(const Config& config, Clock& clock) {
     return LogSink([file, &clock, format = config.log_format, node = config.node_id,
                     least = config.log_level](LogLevel level, std::string_view message) {
         if (level < least) return;
-        const std::string line = format_log_line(format, clock.wall_ms(), node, level, message);
+        const std::string line =
+            format_log_line(format, clock.wall_ms(), node, level, message, current_log_fields());
         std::fwrite(line.data(), 1, line.size(), file.get());
         std::fflush(file.get());
     });

@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "walrus/base/clock.h"
-#include "walrus/base/log.h"
+#include "walrus/base/log_fields.h"
 #include "walrus/base/result.h"
 #include "walrus/node/config/config.h"
 
@@ -13,8 +13,10 @@ namespace walrus::node {
 
 // ts=2026-11-23T19:15:45.123Z level=info node=1 msg="..."
 // {"ts":"2026-11-23T19:15:45.123Z","level":"info","node":1,"msg":"..."}
+// The fields follow the message.
 std::string format_log_line(LogFormat format, std::uint64_t wall_ms, std::uint32_t node_id,
-                            LogLevel level, std::string_view message);
+                            LogLevel level, std::string_view message,
+                            std::span<const LogField> fields = {});
 
 // A sink as the configuration says.  kIo: the log file cannot be opened.
 Result<LogSink> make_log_sink(const Config& config, Clock& clock);

@@ -501,6 +501,7 @@ const DiskWatch& NodeServer::look_at_disk() {
 void NodeServer::watch() {
     advertise();
     update_warnings();
+    guard_.audit()->tick(loop_.now_ms());
     for (const std::string& message : limit_warnings_.update(limit_usage(admin_source_)))
         log(LogLevel::kWarn, message);
     look_at_disk();

@@ -139,8 +139,11 @@ bool Guard::is_report_due(const std::string& subject) {
     return shared_->reports.is_due(subject, loop_.now_ms());
 }
 
-Caller::Caller(Guard& guard, std::string_view peer)
-    : guard_(guard), host_(peer.substr(0, peer.rfind(':'))), address_(parse_ip_address(host_)) {}
+Caller::Caller(Guard& guard, std::string_view peer, std::string listener)
+    : guard_(guard),
+      listener_(std::move(listener)),
+      host_(peer.substr(0, peer.rfind(':'))),
+      address_(parse_ip_address(host_)) {}
 
 void Caller::set_name(std::string name) {
     name_ = std::move(name);
@@ -151,14 +154,17 @@ bool Caller::map_subject(const std::string& subject) {
     mapped_by_ = guard_.mapper();
     auto principal = mapped_by_ == nullptr ? subject : mapped_by_->map(subject);
     is_mapped_ = principal.has_value();
-    if (principal)
+    if (principal) {
         set_name(*std::move(principal));
-    else
-        guard_.refused(
-            fmt::format("rejected the client certificate '{}' from {}: no rule of "
-                        "ssl_principal_mapping_rules matches its subject",
-                        subject, host_));
-    return is_mapped_;
+        return true;
+    }
+    ++guard_.shared_->refusals;
+    guard_.audit()->record(
+        {listener_, subject, host_, client_id_},
+        {.kind = AuditEvent::Kind::kAuthenticationFailed,
+         .result = "rejected",
+         .reason = "no rule of ssl_principal_mapping_rules matches the certificate's subject"});
+    return false;
 }
 
 bool Caller::is_unrestricted() const {
@@ -204,9 +210,11 @@ bool Caller::may(Operation operation, Resource resource, std::string_view name) 
 
 bool Caller::asks(Operation operation, Resource resource, std::string_view name) const {
     if (may(operation, resource, name)) return true;
-    guard_.refused(fmt::format("ACLs denied {} on {} to principal '{}' from {}",
-                               operation_name(operation), resource_text(resource, name), name_,
-                               host_));
+    ++guard_.shared_->refusals;
+    guard_.audit()->record(audit_client(), {.kind = AuditEvent::Kind::kDenied,
+                                            .operation = std::string(operation_name(operation)),
+                                            .object = resource_text(resource, name),
+                                            .result = "denied by the ACLs"});
     return false;
 }
 

@@ -15,6 +15,7 @@
 #include "walrus/broker/broker.h"
 #include "walrus/net/loop.h"
 #include "walrus/net/seldom.h"
+#include "walrus/node/access/audit_log.h"
 #include "walrus/node/access/principal_mapper.h"
 #include "walrus/node/access/quota_usage.h"
 #include "walrus/node/access/rules.h"
@@ -55,7 +56,9 @@ public:
     // Returns the users of the credentials file that also have a password stored in the cluster.
     std::vector<std::string> shadowed_users() const;
 
-    // Counts a denied request and logs `message`, at most once a minute.
+    // All Guards of a broker share the audit log.  Any thread may call this.
+    const std::shared_ptr<AuditLog>& audit() const { return shared_->audit; }
+    // Counts a request that a quota has rejected, and logs `message` at most once a minute.
     void refused(const std::string& message);
     std::uint64_t refusals() const { return shared_->refusals; }
     void count_throttled_response() { ++shared_->throttled_responses; }
@@ -103,6 +106,7 @@ private:
         std::atomic<std::uint64_t> refusals = 0;
         std::atomic<std::uint64_t> throttled_responses = 0;
         QuotaUsageTable usage;
+        const std::shared_ptr<AuditLog> audit = std::make_shared<AuditLog>();
         std::mutex mutex;  // It guards the rest.
         View view;
         net::Seldom reports;
@@ -133,8 +137,12 @@ private:
 
 class Caller {
 public:
-    // `peer`: "address:port".
-    Caller(Guard& guard, std::string_view peer);
+    // `peer` is "address:port".  `listener` is the name of the listener in the audit log.
+    Caller(Guard& guard, std::string_view peer, std::string listener = {});
+
+    // Sets the client id for the audit log.
+    void set_client_id(std::string_view client_id) { client_id_ = client_id; }
+    AuditClient audit_client() const { return {listener_, name_, host_, client_id_}; }
 
     // Sets the principal, after SASL authentication.
     void set_name(std::string name);
@@ -168,9 +176,11 @@ private:
     bool map_subject(const std::string& subject);
 
     Guard& guard_;
+    const std::string listener_;
     const std::string host_;
     const std::optional<IpAddress> address_;
     std::string name_{kAnonymous};
+    std::string client_id_;
     bool is_mapped_ = false;
     std::shared_ptr<const PrincipalMapper> mapped_by_;
     // The ACLs of this principal and of "*", as of one version of the Guard.

@@ -68,7 +68,7 @@ Status check_admin_rules(Guard& guard, const AdminVisit& visit) {
         return Error{
             Errc::kClosed,
             "this broker has not loaded the cluster's ACLs yet; try again, or use the admin token"};
-    Caller caller(guard, visit.host + ":0");
+    Caller caller(guard, visit.host + ":0", "admin");
     if (!caller.identify_by_certificate([&] { return visit.certified; }))
         return Error{
             Errc::kFenced,

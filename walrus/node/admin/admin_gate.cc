@@ -25,6 +25,13 @@ bool has_token(std::string_view authorization, const std::string& token) {
             is_same(authorization, "Basic " + protocol::base64_encode("walrus:" + token)));
 }
 
+std::string principal_of(const AdminAccess& access, const AdminVisit& visit) {
+    if (visit.has_token) return "[admin token]";
+    if (visit.certified.empty()) return std::string(kAnonymous);
+    return access.mapper ? access.mapper->map(visit.certified).value_or(visit.certified)
+                         : visit.certified;
+}
+
 void reject(AdminGate::Verdict& verdict, int status, std::string error) {
     verdict.error_status = status;
     verdict.error = std::move(error);
@@ -70,8 +77,10 @@ AdminGate::Verdict AdminGate::check(const HttpRequest& request) {
     AdminVisit& visit = verdict.visit;
     const std::string authorization = request.header("Authorization");
     const std::scoped_lock lock(mutex_);
-    visit.has_token = has_token(authorization, access_.token) ||
-                      (host_token_ && has_token(authorization, host_token_->token()));
+    const bool has_host_token = host_token_ && has_token(authorization, host_token_->token());
+    visit.has_token = has_host_token || has_token(authorization, access_.token);
+    verdict.client = {"admin", has_host_token ? "[host token]" : principal_of(access_, visit),
+                      visit.host, request.header("User-Agent")};
     const AdminEntry entry = admin_entry(access_, visit);
     verdict.needs_acls = entry == AdminEntry::kByRules;
     if (request.method == "POST" && !request.header_values("Origin").empty()) {

@@ -18,6 +18,7 @@ class AdminGate {
 public:
     struct Verdict {
         AdminVisit visit = {};
+        AuditClient client = {};
         bool needs_acls = false;  // check_admin_rules() decides about the request.
         int error_status = 0;     // It is 0 unless the request is rejected.
         std::string error = {};

@@ -15,6 +15,7 @@
 #include "walrus/base/clock.h"
 #include "walrus/base/text.h"
 #include "walrus/client/host_token.h"
+#include "walrus/node/admin/admin_audit.h"
 #include "walrus/node/admin/admin_documents.h"
 #include "walrus/node/admin/admin_gate.h"
 #include "walrus/node/admin/backup_endpoints.h"
@@ -116,8 +117,8 @@ private:
     void leave_loop();
     void liveness(HttpResponse& response);
     void metrics(HttpResponse& response);
-    // False: the response says why.
-    bool admit(const HttpRequest& request, HttpResponse& response);
+    // Authorizes, executes and audits a well-formed request.  Returns false if it has no route.
+    bool execute(HttpRequest& request, HttpResponse& response);
     void get(const char* path, const char* type, Make make);
     void get_page(const char* path, ClusterPage which);
     // Serves a listing with the query parameters `limit` and `group`.
@@ -317,8 +318,7 @@ HttpResponse HttpServer::respond(HttpRequest& request) {
     HttpResponse response;
     int error = request.error_status;
     try {
-        if (error == 0 && admit(request, response) && !router_.dispatch(request, response))
-            error = 404;
+        if (error == 0 && !execute(request, response)) error = 404;
     } catch (const std::exception&) {  // For example, from the JSON library.
         error = 500;
     }
@@ -326,13 +326,21 @@ HttpResponse HttpServer::respond(HttpRequest& request) {
     return response;
 }
 
-bool HttpServer::admit(const HttpRequest& request, HttpResponse& response) {
+bool HttpServer::execute(HttpRequest& request, HttpResponse& response) {
     const AdminGate::Verdict verdict = gate_.check(request);
-    if (verdict.error_status == 0) return !verdict.needs_acls || ask_rules(verdict.visit, response);
-    if (verdict.error_status == 401)
-        response.headers.emplace_back("WWW-Authenticate", "Basic realm=\"walrus\"");
-    refuse(response, verdict.error_status, verdict.error);
-    return false;
+    AuditLog& audit = *source_->guard->audit();
+    if (verdict.error_status != 0) {
+        audit.record(verdict.client, rejection_event(request, verdict.error_status));
+        if (verdict.error_status == 401)
+            response.headers.emplace_back("WWW-Authenticate", "Basic realm=\"walrus\"");
+        refuse(response, verdict.error_status, verdict.error);
+        return true;
+    }
+    if (verdict.needs_acls && !ask_rules(verdict.visit, response)) return true;
+    if (!router_.dispatch(request, response)) return false;
+    if (const auto event = change_event(request, response.status))
+        audit.record(verdict.client, *event);
+    return true;
 }
 
 bool HttpServer::ask_rules(const AdminVisit& visit, HttpResponse& response) {

@@ -15,6 +15,7 @@ walrus_room(node_kafka
           share/share_fetch_requests.cc share/share_group_requests.cc
           share/share_offset_requests.cc connections/admin_barrier.cc
           configs/documentation.cc
+          audit/access_audit.cc audit/audited_changes.cc audit/group_audit.cc audit/topic_audit.cc
   DEPS    walrus::base walrus::broker walrus::net walrus::node_access walrus::oauth
           walrus::protocol
   PRIVATE_DEPS fmt::fmt PkgConfig::re2
@@ -24,7 +25,7 @@ walrus_room(node_kafka
           fetching/backlog_turns_test.cc
           fetching/fetch_test.cc producing/ordering_test.cc producing/produce_test.cc
           producing/produce_window_test.cc coordinator_requests_test.cc
-          connections/event_loops_test.cc
+          connections/event_loops_test.cc audit/request_audit_test.cc
   TEST_DEPS walrus_test_node OpenSSL::Crypto
   FUZZERS kafka_handler_fuzz.cc sasl_fuzz.cc
 )

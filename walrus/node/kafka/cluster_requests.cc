@@ -245,6 +245,10 @@ void describe_asked(const Context& context, const MetadataAnswer& answer,
     broker::TopicSpec spec{.name = name, .partitions = context.options.default_partitions};
     context.broker.create_topic(
         std::move(spec), false, [context, answer, index, name](const Status& status) {
+            if (context.guard != nullptr && !context.alive.expired() &&
+                (status || status.error().code != Errc::kAlreadyExists))
+                context.guard->audit()->record(answer->asker().audit_client(),
+                                               topic_creation_event("Metadata", name, status));
             MetadataDescription::Topic& made = answer->response.topics[index];
             if (status || status.error().code == Errc::kAlreadyExists)
                 made = describe_topic(context, name, answer->response.lists);

@@ -1,6 +1,7 @@
 // What the apis of this folder have in common: where they find things, and where they answer.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -60,6 +61,9 @@ public:
     std::string principal() const {
         return caller_ == nullptr ? std::string(kAnonymous) : caller_->name();
     }
+    AuditClient audit_client() const {
+        return caller_ == nullptr ? AuditClient() : caller_->audit_client();
+    }
 
     // Kafka's "authorized operations": a bit for each of the resource's that he may do.
     std::int32_t operations_on(Resource resource, std::string_view name = {}) const;
@@ -69,6 +73,15 @@ private:
 };
 
 class QuotaThrottle;
+
+// Sees the response to an administrative request before it is sent (audit/request_audit.h).
+struct ResponseObserver {
+    virtual ~ResponseObserver() = default;
+};
+template <class Response>
+struct ResponseObserverOf final : ResponseObserver {
+    std::function<void(const Response&)> observe;
+};
 
 // A request that waits for its answer.  To be sent once.
 struct Call {
@@ -84,10 +97,13 @@ struct Call {
     } remote_throttle = {};
     std::shared_ptr<RequestMeter> meter = {};  // See Pace::meter().
     const Listener* listener = nullptr;        // It is null for kafka_port.
+    std::shared_ptr<const ResponseObserver> observer = {};
 
     // Sends the response, with the connection's throttle time if the response has that field.
     template <class Response>
     void answer(const Response& response) {
+        if (const auto* typed = dynamic_cast<const ResponseObserverOf<Response>*>(observer.get()))
+            typed->observe(response);
         if constexpr (requires { response.throttle_time_ms; }) {
             if (const std::int32_t time_ms = report_throttle_ms(); time_ms > 0) {
                 Response throttled = response;

@@ -44,9 +44,7 @@ std::vector<std::string> offered_mechanisms(const Admission& admission) {
 }
 
 Sasl::Step failed_step(const std::string& user, const std::string& why) {
-    const std::string text = "Authentication failed: " + why;
-    return {ErrorCode::kSaslAuthenticationFailed, text,
-            user.empty() ? text : fmt::format("user '{}': {}", user, text)};
+    return {ErrorCode::kSaslAuthenticationFailed, "Authentication failed: " + why, why, user};
 }
 
 }  // namespace

@@ -20,7 +20,8 @@ public:
     struct Step {
         protocol::kafka::ErrorCode error = protocol::kafka::ErrorCode::kNone;
         std::string text = {};       // The mechanism's response, or the error for the client.
-        std::string rejection = {};  // The line for the server log, if the client has failed.
+        std::string rejection = {};  // The reason for the audit log, if the client has failed.
+        std::string user = {};       // The name that such a client has claimed, if it is known.
         bool is_complete = false;
         std::uint64_t session_lifetime_ms = 0;  // 0 means that the session does not expire.
         // The client gets no response, because it must try again on a new connection.

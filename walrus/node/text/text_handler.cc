@@ -26,7 +26,7 @@ class TextService::Handler final : public net::ConnectionHandler,
 public:
     Handler(TextService& service, std::string_view peer) : service_(service) {
         if (service.guard_ == nullptr) return;
-        caller_.emplace(*service.guard_, peer);
+        caller_.emplace(*service.guard_, peer, "text");
         pace_.emplace(*service.guard_, [this] { ask_again(); });
     }
     ~Handler() override { service_.broker_.room().forget(*this); }
@@ -58,6 +58,12 @@ public:
         if (gets_) slot.reserve(record_estimate_bytes_);
         if (service_.certified_only_ && !is_certified()) {
             ++service_.counters_.refused;
+            if (caller_)
+                service_.guard_->audit()->record(
+                    caller_->audit_client(),
+                    {.kind = AuditEvent::Kind::kAuthenticationFailed,
+                     .result = "rejected",
+                     .reason = "the text listener requires a client certificate"});
             return slot.close({.head = protocol::encode_text_error(
                                    "this port serves clients with a certificate only")});
         }
@@ -73,7 +79,8 @@ public:
         // It would take a record that nobody gets.
         if (gone_ && request && request->command == protocol::TextCommand::kGet) return slot.skip();
         if (request && !may(*request)) return slot.send(not_allowed_reply(caller_->name()));
-        if (request) return service_.serve(*request, std::move(slot));
+        if (request)
+            return service_.serve(caller_ ? &*caller_ : nullptr, *request, std::move(slot));
         ++service_.counters_.refused;
         slot.send(protocol::encode_text_error(request.error().message));
     }
@@ -134,10 +141,11 @@ bool TextService::may(const Caller& caller, const protocol::TextRequest& request
     return false;
 }
 
-void TextService::serve(const protocol::TextRequest& request, net::ReplySlot slot) {
+void TextService::serve(const Caller* caller, const protocol::TextRequest& request,
+                        net::ReplySlot slot) {
     using protocol::TextCommand;
     switch (request.command) {
-        case TextCommand::kRegister: return register_topic(request.topic, std::move(slot));
+        case TextCommand::kRegister: return register_topic(caller, request.topic, std::move(slot));
         case TextCommand::kPut: return put(request, std::move(slot));
         case TextCommand::kGet: return get(request.topic, std::move(slot));
         case TextCommand::kState: return state(request.topic, std::move(slot));
@@ -147,15 +155,20 @@ void TextService::serve(const protocol::TextRequest& request, net::ReplySlot slo
     }
 }
 
-void TextService::register_topic(std::string_view topic, net::ReplySlot slot) {
+void TextService::register_topic(const Caller* caller, std::string_view topic,
+                                 net::ReplySlot slot) {
     ++counters_.registers;
-    auto shared = std::make_shared<net::ReplySlot>(std::move(slot));
+    auto answer = [this, shared = std::make_shared<net::ReplySlot>(std::move(slot)),
+                   client = caller == nullptr ? AuditClient() : caller->audit_client(),
+                   name = std::string(topic)](const Status& status) {
+        const bool existed = !status && status.error().code == Errc::kAlreadyExists;
+        if (guard_ != nullptr && !existed)
+            guard_->audit()->record(client, topic_creation_event("REGISTER", name, status));
+        if (status || existed) return shared->send(protocol::encode_text_ok());
+        shared->send(register_error_reply(broker_.cluster(), status.error()));
+    };
     broker_.create_topic({.name = std::string(topic), .is_text_topic = true}, false,
-                         [this, shared](const Status& status) {
-                             if (status || status.error().code == Errc::kAlreadyExists)
-                                 return shared->send(protocol::encode_text_ok());
-                             shared->send(register_error_reply(broker_.cluster(), status.error()));
-                         });
+                         std::move(answer));
 }
 
 void TextService::put(const protocol::TextRequest& request, net::ReplySlot slot) {

@@ -42,8 +42,9 @@ private:
     class Handler;
 
     bool may(const Caller& caller, const protocol::TextRequest& request) const;
-    void serve(const protocol::TextRequest& request, net::ReplySlot slot);
-    void register_topic(std::string_view topic, net::ReplySlot slot);
+    // `caller` is null if nothing is checked.
+    void serve(const Caller* caller, const protocol::TextRequest& request, net::ReplySlot slot);
+    void register_topic(const Caller* caller, std::string_view topic, net::ReplySlot slot);
     void put(const protocol::TextRequest& request, net::ReplySlot slot);
     void get(std::string_view topic, net::ReplySlot slot);
     void state(std::string_view topic, net::ReplySlot slot);

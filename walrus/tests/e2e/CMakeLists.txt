@@ -17,6 +17,7 @@ set(programs
   acl_enforcement_test
   admin_listener_test
   admin_token_test
+  audit_log_test
   backup_completeness_test
   backup_test
   bad_client_test

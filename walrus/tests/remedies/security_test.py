@@ -118,11 +118,11 @@ class Authorization(SecurityCase):
         produce = f"{as_user('alice')} produce {self.topic}"
         consume = f"{as_user('alice')} consume {self.topic} --group billing -n 1"
         self.expect_rejection(produce, "opic authorization failed", "record\n")
-        self.cluster.wait_for_log(f"denied .* on topic {self.topic} .*alice")
+        self.cluster.wait_for_log(f"denied .*alice.*topic {self.topic}")
         self.cli(f"{self.admin} acls add allow alice read,write topic:{self.topic}")
         self.expect_success(produce, "record\n")
         self.expect_rejection(consume, "roup authorization failed")
-        self.cluster.wait_for_log("denied .* on group billing .*alice")
+        self.cluster.wait_for_log("denied .*alice.*group billing")
         self.cli(f"{self.admin} acls add allow alice read group:billing")
         self.expect_success(consume)
 

@@ -9,6 +9,7 @@
 #include <string>
 #include <utility>
 
+#include "walrus/node/kafka/audit/request_audit.h"
 #include "walrus/node/kafka/requests.h"
 
 namespace walrus::node::kafka {
@@ -19,7 +20,7 @@ constexpr bool administers_groups(wire::ApiKey key) {
            key == kDeleteShareGroupOffsets;
 }
 
-constexpr bool needs_current_metadata(wire::ApiKey key) {
+constexpr bool is_administrative_change(wire::ApiKey key) {
     using enum wire::ApiKey;
     switch (key) {
         case kCreateTopics:
@@ -34,13 +35,16 @@ constexpr bool needs_current_metadata(wire::ApiKey key) {
         case kCreateAcls:
         case kDeleteAcls:
         case kAlterUserScramCredentials:
-        case kAlterClientQuotas:
-        // Tools decide from these three responses what they have to grant or revoke.
-        case kDescribeAcls:
-        case kDescribeUserScramCredentials:
-        case kDescribeClientQuotas: return true;
+        case kAlterClientQuotas: return true;
         default: return administers_groups(key);
     }
+}
+
+// Tools decide from the three descriptions what they have to grant or revoke.
+constexpr bool needs_current_metadata(wire::ApiKey key) {
+    using enum wire::ApiKey;
+    return is_administrative_change(key) || key == kDescribeAcls ||
+           key == kDescribeUserScramCredentials || key == kDescribeClientQuotas;
 }
 
 // Each returns the response to a request that was not executed, because no controller responded.
@@ -87,6 +91,8 @@ Status handle_on_current_metadata(const Context& context, wire::RequestFrame fra
         const bool is_current =
             status && (context.guard == nullptr || context.guard->catch_up_fully());
         const RequestMeter::Timer timer(waiting->meter);
+        if constexpr (is_administrative_change(Request::kKey))
+            if (is_current) audit(context, *request, *waiting);
         if (is_current) return handle(context, std::move(*request), std::move(*waiting));
         if constexpr (requires { not_executed(std::declval<const Request&>()); })
             waiting->answer(not_executed(*request));

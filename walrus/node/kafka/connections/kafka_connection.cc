@@ -68,7 +68,7 @@ KafkaConnection::KafkaConnection(LoopService& service, std::string_view peer,
     : service_(service), origin_{++service.shared.last_connection, std::string(peer), listener} {
     service_.connections.emplace(origin_.connection, this);
     if (service_.guard == nullptr) return;
-    caller_ = std::make_shared<Caller>(*service_.guard, peer);
+    caller_ = std::make_shared<Caller>(*service_.guard, peer, origin_.listener_name());
     throttle_ = std::make_shared<QuotaThrottle>(*service_.guard, [this] { ask_again(); });
 }
 
@@ -177,6 +177,10 @@ void KafkaConnection::on_frame(Bytes frame, net::ReplySlot slot) {
     call.version = request->version;
     call.correlation_id = request->correlation_id;
     if (request->support != Support::kSupported) return on_unsupported(*request, std::move(call));
+    if (!has_client_id_ && caller_ != nullptr && request->client_id) {
+        has_client_id_ = true;
+        caller_->set_client_id(*request->client_id);
+    }
     const bool is_open_to_strangers = Sasl::is_open_to_strangers(request->key());
     if (!is_open_to_strangers && !has_session()) return call.slot.close();
     if (caller_ != nullptr && !is_open_to_strangers) {
@@ -259,13 +263,22 @@ bool KafkaConnection::is_stranger() const {
 
 bool KafkaConnection::has_session() {
     if (is_stranger()) {
-        service_.report_rejection(
-            origin_.peer, "the client sent a request before it authenticated (client_login)");
+        report_rejection("the client sent a request before it authenticated (client_login)");
         return false;
     }
     if (!sasl_.has_expiry() || !sasl_.is_session_over(service_.loop.now_ms())) return true;
     service_.report_expiry(origin_.peer, sasl_.user());
     return false;
+}
+
+void KafkaConnection::report_rejection(const std::string& reason, const std::string& user) {
+    ++service_.counters.refused_logins;
+    if (caller_ == nullptr) return;
+    AuditClient client = caller_->audit_client();
+    client.principal = user;
+    service_.guard->audit()->record(
+        client,
+        {.kind = AuditEvent::Kind::kAuthenticationFailed, .result = "rejected", .reason = reason});
 }
 
 // SASL takes precedence over a certificate, which may identify only the host.
@@ -297,9 +310,9 @@ Status KafkaConnection::begin_login(const RequestFrame& frame, Call& call) {
         sasl_.begin(admission, service_.shared.parts.random, frame.version, request->mechanism);
     if (response.error == ErrorCode::kUnsupportedSaslMechanism && admission.tokens != nullptr &&
         request->mechanism == oauth::kMechanism && admission.mechanisms.empty())
-        service_.report_rejection(origin_.peer,
-                                  "OAUTHBEARER requires TLS; use SASL_SSL in the client, or set "
-                                  "sasl_oauthbearer_allow_plaintext");
+        report_rejection(
+            "OAUTHBEARER requires TLS; use SASL_SSL in the client, or set "
+            "sasl_oauthbearer_allow_plaintext");
     call.answer(response);
     return {};
 }
@@ -316,7 +329,7 @@ void KafkaConnection::finish_step(const Sasl::Step& step, Call call, bool is_bar
     if (step.is_ready)
         return await_keys(step.is_ready, share(std::move(call)), is_bare,
                           service_.loop.now_ms() + kKeysTimeoutMs);
-    if (!step.rejection.empty()) service_.report_rejection(origin_.peer, step.rejection);
+    if (!step.rejection.empty()) report_rejection(step.rejection, step.user);
     if (step.is_complete) ++service_.counters.logins;
     if (step.disconnects) return call.slot.close();
     const bool has_error = step.error != ErrorCode::kNone;

@@ -59,6 +59,8 @@ private:
                     std::uint64_t deadline_ms);
     // Returns false if the connection must be closed instead of executing an ordinary request.
     bool has_session();
+    // Counts and audits a failed authentication.  `user` is the name that the client has claimed.
+    void report_rejection(const std::string& reason, const std::string& user = {});
 
     LoopService& service_;
     RequestOrigin origin_;
@@ -71,6 +73,7 @@ private:
     std::shared_ptr<Caller> caller_;           // It is null if nothing is checked.
     std::shared_ptr<QuotaThrottle> throttle_;  // It is null exactly if `caller_` is.
     std::int16_t last_api_key_ = -1;
+    bool has_client_id_ = false;  // `caller_` has the client id of the first request.
     bool is_named_by_sasl_ = false;
     bool is_known_to_main_loop_ = false;
     bool appends_ = false;  // The last request is a Produce.

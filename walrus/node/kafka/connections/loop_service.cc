@@ -54,14 +54,6 @@ void LoopService::report_malformed(const std::string& peer, const std::string& r
                     reason));
 }
 
-void LoopService::report_rejection(const std::string& peer, const std::string& reason) {
-    ++counters.refused_logins;
-    const std::string host = peer.substr(0, peer.rfind(':'));
-    const std::scoped_lock lock(shared.mutex);
-    if (shared.rejection_reports.is_due(host + reason, loop.now_ms()))
-        log(LogLevel::kWarn, fmt::format("kafka: rejected a connection from {}: {}", host, reason));
-}
-
 void LoopService::report_expiry(const std::string& peer, const std::string& principal) {
     ++counters.expired_sessions;
     const std::string host = peer.substr(0, peer.rfind(':'));

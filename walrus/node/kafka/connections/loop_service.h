@@ -52,8 +52,6 @@ struct LoopService {
     KafkaConnection* find_connection(ConnectionId id) const;
     // Counts and logs a connection that is closed because of an invalid request.
     void report_malformed(const std::string& peer, const std::string& reason);
-    // Counts and logs a client that failed to authenticate.
-    void report_rejection(const std::string& peer, const std::string& reason);
     // Counts and logs a connection that is closed because its SASL session has expired.
     void report_expiry(const std::string& peer, const std::string& principal);
 

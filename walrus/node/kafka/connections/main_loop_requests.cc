@@ -35,6 +35,10 @@ void send_to_another_coordinator(std::vector<std::weak_ptr<Call>>& waiting) {
 
 }  // namespace
 
+std::string RequestOrigin::listener_name() const {
+    return listener == nullptr ? "kafka" : "kafka-" + listener->name;
+}
+
 template <class Request>
 Status MainLoopRequests::decode_and_handle(const RequestOrigin& origin, Session& session,
                                            const RequestFrame& frame, Call& call) {
@@ -43,6 +47,10 @@ Status MainLoopRequests::decode_and_handle(const RequestOrigin& origin, Session&
         decode_request_into(frame, context_.options.max_request_elements, request));
     Context context = context_;
     context.listener = origin.listener;
+    if constexpr (std::is_same_v<Request, OffsetCommitRequest>)
+        audit(context, request, call, session.last_commit);
+    else if constexpr (requires { audit(context, request, call); })
+        audit(context, request, call);
     if constexpr (std::is_same_v<Request, JoinGroupRequest>) {
         handle(context, client_of(frame, origin.peer), std::move(request),
                remember_in(session.joins, std::move(call)));
@@ -80,8 +88,10 @@ void MainLoopRequests::execute(const RequestOrigin& origin, const RequestFrame& 
     if (context_.guard != nullptr) {
         context_.guard->catch_up();
         if (session.caller == nullptr)
-            session.caller = std::make_shared<Caller>(*context_.guard, origin.peer);
+            session.caller =
+                std::make_shared<Caller>(*context_.guard, origin.peer, origin.listener_name());
         if (session.caller->name() != origin.principal) session.caller->set_name(origin.principal);
+        session.caller->set_client_id(frame.client_id ? std::string_view(*frame.client_id) : "");
     }
     call.asker = Asker(session.caller);
     const Status status = with_types(frame.key(), [&]<class Request, class Response>() -> Status {

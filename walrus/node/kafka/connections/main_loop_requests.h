@@ -14,6 +14,8 @@
 
 namespace walrus::node::kafka {
 
+struct StandaloneCommit;
+
 // What the main loop needs to know about the connection of a request.
 struct RequestOrigin {
     ConnectionId connection = 0;
@@ -22,6 +24,9 @@ struct RequestOrigin {
     std::string principal = {};
     bool has_input_ended = false;
     std::uint64_t fetch_allowance_bytes = UINT64_MAX;  // It is set for ShareFetch.
+
+    // Returns the name of the listener, as the metrics and the audit log have it.
+    std::string listener_name() const;
 };
 
 // Used on the main loop.
@@ -43,6 +48,7 @@ private:
         std::shared_ptr<Caller> caller;  // It is null if nothing is checked.
         std::vector<std::weak_ptr<Call>> joins;
         std::vector<std::weak_ptr<Call>> syncs;
+        std::shared_ptr<StandaloneCommit> last_commit;
         bool has_input_ended = false;
     };
 
