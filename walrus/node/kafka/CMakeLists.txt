@@ -26,6 +26,7 @@ walrus_room(node_kafka
           fetching/fetch_test.cc producing/ordering_test.cc producing/produce_test.cc
           producing/produce_window_test.cc coordinator_requests_test.cc
           connections/event_loops_test.cc audit/request_audit_test.cc
+          connections/invalid_requests_test.cc
   TEST_DEPS walrus_test_node OpenSSL::Crypto
   FUZZERS kafka_handler_fuzz.cc sasl_fuzz.cc
 )

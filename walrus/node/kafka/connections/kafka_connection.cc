@@ -2,10 +2,11 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <array>
 #include <utility>
 
 #include "walrus/base/big_endian.h"
-#include "walrus/base/log.h"
 #include "walrus/node/kafka/quota_throttle.h"
 #include "walrus/node/kafka/requests.h"
 #include "walrus/oauth/sasl_message.h"
@@ -35,6 +36,15 @@ constexpr std::uint32_t kMostOfStrangers = 64 << 10;
 bool is_produce(Bytes frame) {
     return frame.size() >= 2 &&
            static_cast<ApiKey>(load_be<std::int16_t>(frame.data())) == ApiKey::kProduce;
+}
+
+// Returns true if the four bytes of a frame's length are the start of an HTTP request.
+bool is_http(std::uint64_t length) {
+    constexpr std::array<std::string_view, 10> kStarts = {"GET ", "HEAD", "POST", "PUT ", "DELE",
+                                                          "OPTI", "PATC", "CONN", "TRAC", "PRI "};
+    return std::ranges::any_of(kStarts, [length](std::string_view start) {
+        return load_be<std::uint32_t>(as_bytes(start).data()) == length;
+    });
 }
 
 // Carries the main loop's response to the loop of the connection.  It may outlive the service.
@@ -127,6 +137,12 @@ std::uint32_t KafkaConnection::most_frame_bytes() const {
 }
 
 net::Reply KafkaConnection::on_bad_length(std::uint64_t length) {
+    if (is_http(length)) {
+        service_.report_malformed(origin_.peer,
+                                  "the request is HTTP, but this port speaks Kafka's protocol; "
+                                  "send health checks and scrapes to admin_port");
+        return {};
+    }
     service_.report_malformed(
         origin_.peer,
         is_stranger()
@@ -365,9 +381,9 @@ void KafkaConnection::on_unsupported(const RequestFrame& frame, Call call) {
     ++service_.counters.unsupported;
     if (frame.support == Support::kUnsupportedVersion && frame.key() == ApiKey::kApiVersions)
         return answer_unsupported_api_versions(std::move(call));
-    log(LogLevel::kWarn,
-        fmt::format("kafka: closed the connection from {}: API key {} version {} is not supported",
-                    origin_.peer, frame.api_key, frame.version));
+    service_.report_closed(
+        origin_.peer, fmt::format("because API key {} version {} is not supported", frame.api_key,
+                                  frame.version));
     call.slot.close();
 }
 

@@ -49,9 +49,16 @@ KafkaConnection* LoopService::find_connection(ConnectionId id) const {
 
 void LoopService::report_malformed(const std::string& peer, const std::string& reason) {
     ++counters.malformed;
-    log(LogLevel::kWarn,
-        fmt::format("kafka: closed the connection from {} after an invalid request: {}", peer,
-                    reason));
+    report_closed(peer, "after an invalid request: " + reason);
+}
+
+// Reasons that differ only in their numbers count as the same, because garbage has any length.
+void LoopService::report_closed(const std::string& peer, const std::string& reason) {
+    std::string subject = reason;
+    std::erase_if(subject, [](char c) { return c == '-' || (c >= '0' && c <= '9'); });
+    const std::scoped_lock lock(shared.mutex);
+    if (shared.rejection_reports.is_due(peer.substr(0, peer.rfind(':')) + subject, loop.now_ms()))
+        log(LogLevel::kWarn, fmt::format("kafka: closed the connection from {} {}", peer, reason));
 }
 
 void LoopService::report_expiry(const std::string& peer, const std::string& principal) {

@@ -52,6 +52,8 @@ struct LoopService {
     KafkaConnection* find_connection(ConnectionId id) const;
     // Counts and logs a connection that is closed because of an invalid request.
     void report_malformed(const std::string& peer, const std::string& reason);
+    // Logs why a connection is closed, at most once a minute for each host and reason.
+    void report_closed(const std::string& peer, const std::string& reason);
     // Counts and logs a connection that is closed because its SASL session has expired.
     void report_expiry(const std::string& peer, const std::string& principal);
 
