@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "walrus/base/big_endian.h"
+#include "walrus/records/compression.h"
 
 namespace walrus::node::kafka {
 
@@ -20,6 +21,7 @@ constexpr std::size_t kAppendsPerSlice = 1000;
 // A larger batch is not decompressed until its topic's max.message.bytes has admitted it.
 constexpr std::uint64_t kMaxEarlyCheckBytes = 2 << 20;
 constexpr std::int16_t kFirstProduceVersion = 3;  // Of record batches as we store them.
+constexpr std::int16_t kFirstZstdVersion = 7;
 
 enum : std::int16_t { kAcksAll = -1, kAcksNone = 0, kAcksLeader = 1 };
 
@@ -32,13 +34,18 @@ bool is_truncated(Bytes batch) {
     return std::cmp_greater(length, batch.size() - kLengthEnd);
 }
 
+// Returns the codec that an unchecked batch claims to have.
+records::Compression codec_of(Bytes batch) {
+    constexpr std::size_t kCodecAt = 22;
+    constexpr std::byte kCodecMask{7};
+    if (batch.size() <= kCodecAt) return records::Compression::kNone;
+    return static_cast<records::Compression>(batch[kCodecAt] & kCodecMask);
+}
+
 // Returns false if checking the batch costs little more than reading the clock.
 bool may_be_slow(Bytes batch) {
     constexpr std::size_t kSmallBytes = 4 << 10;
-    constexpr std::size_t kCodecAt = 22;
-    constexpr std::byte kCodecMask{7};
-    return batch.size() > kSmallBytes ||
-           (batch.size() > kCodecAt && (batch[kCodecAt] & kCodecMask) != std::byte{0});
+    return batch.size() > kSmallBytes || codec_of(batch) != records::Compression::kNone;
 }
 
 // Returns the error that a batch gets whatever the state of its partition.
@@ -57,7 +64,11 @@ ErrorCode check_append(const PendingAppend& append) {
     const bool is_unknown_id = topic.empty() && pending.version >= kTopicsById;
     if (!is_unknown_id && !asker.may(Operation::kWrite, Resource::kTopic, topic))
         return ErrorCode::kTopicAuthorizationFailed;
-    return is_truncated(append.batch) ? ErrorCode::kInvalidRecord : ErrorCode::kNone;
+    if (is_truncated(append.batch)) return ErrorCode::kInvalidRecord;
+    if (pending.version < kFirstZstdVersion &&
+        codec_of(append.batch) == records::Compression::kZstd)
+        return ErrorCode::kUnsupportedCompressionType;
+    return ErrorCode::kNone;
 }
 
 void reject(const PendingAppend& append, ErrorCode error, std::uint64_t now_ms) {

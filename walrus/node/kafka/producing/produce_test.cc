@@ -1,6 +1,7 @@
 #include <gtest/gtest.h>
 
 #include "walrus/node/kafka/test_kafka.h"
+#include "walrus/records/batch_copy.h"
 
 namespace walrus::node::kafka {
 namespace {
@@ -42,6 +43,15 @@ TEST_F(ProduceTest, EveryPartitionOfARequestIsAnswered) {
         EXPECT_EQ(response.topics[2].partitions[0].log_start_offset, version >= 5 ? 0 : -1);
         EXPECT_EQ(response.topics[2].partitions[1].error, ErrorCode::kUnknownTopicOrPartition);
     }
+}
+
+TEST_F(ProduceTest, ZstdRequiresVersionSeven) {
+    batch_ = records::compressed(batch_, records::Compression::kZstd);
+    EXPECT_EQ(error_of(call<ProduceResponse>(6, request())),
+              ErrorCode::kUnsupportedCompressionType);
+    const auto accepted = call<ProduceResponse>(7, request());
+    EXPECT_EQ(error_of(accepted), ErrorCode::kNone);
+    EXPECT_EQ(accepted.topics[0].partitions[0].base_offset, 0);
 }
 
 TEST_F(ProduceTest, AVeryLargeRequestIsAppendedInStepsAndNotOvertaken) {
