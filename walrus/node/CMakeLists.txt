@@ -49,6 +49,7 @@ walrus_room(node
           memory/memory_limit_test.cc memory/memory_plan_test.cc admin/http_message_test.cc
           config/file_watcher_test.cc properties/sources_test.cc admin/http_body_stream_test.cc
   TEST_DEPS walrus_test_node
+  FUZZERS admin/http_request_fuzz.cc
 )
 
 if(WALRUS_BUILD_TESTS OR WALRUS_BUILD_FUZZ)
