@@ -1,6 +1,7 @@
 #include "walrus/node/admin/admin_server.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <atomic>
@@ -117,8 +118,8 @@ private:
     void leave_loop();
     void liveness(HttpResponse& response);
     void metrics(HttpResponse& response);
-    // Authorizes, executes and audits a well-formed request.  Returns false if it has no route.
-    bool execute(HttpRequest& request, HttpResponse& response);
+    // Authorizes, executes and audits a well-formed request.
+    void execute(HttpRequest& request, HttpResponse& response);
     void get(const char* path, const char* type, Make make);
     void get_page(const char* path, ClusterPage which);
     // Serves a listing with the query parameters `limit` and `group`.
@@ -318,7 +319,7 @@ HttpResponse HttpServer::respond(HttpRequest& request) {
     HttpResponse response;
     int error = request.error_status;
     try {
-        if (error == 0 && !execute(request, response)) error = 404;
+        if (error == 0) execute(request, response);
     } catch (const std::exception&) {  // For example, from the JSON library.
         error = 500;
     }
@@ -326,21 +327,22 @@ HttpResponse HttpServer::respond(HttpRequest& request) {
     return response;
 }
 
-bool HttpServer::execute(HttpRequest& request, HttpResponse& response) {
+void HttpServer::execute(HttpRequest& request, HttpResponse& response) {
     const AdminGate::Verdict verdict = gate_.check(request);
     AuditLog& audit = *source_->guard->audit();
     if (verdict.error_status != 0) {
         audit.record(verdict.client, rejection_event(request, verdict.error_status));
         if (verdict.error_status == 401)
             response.headers.emplace_back("WWW-Authenticate", "Basic realm=\"walrus\"");
-        refuse(response, verdict.error_status, verdict.error);
-        return true;
+        return refuse(response, verdict.error_status, verdict.error);
     }
-    if (verdict.needs_acls && !ask_rules(verdict.visit, response)) return true;
-    if (!router_.dispatch(request, response)) return false;
+    if (verdict.needs_acls && !ask_rules(verdict.visit, response)) return;
+    if (!router_.dispatch(request, response))
+        return refuse(response, 404,
+                      fmt::format("no such endpoint; the endpoints are {}",
+                                  fmt::join(router_.routes(), ", ")));
     if (const auto event = change_event(request, response.status))
         audit.record(verdict.client, *event);
-    return true;
 }
 
 bool HttpServer::ask_rules(const AdminVisit& visit, HttpResponse& response) {

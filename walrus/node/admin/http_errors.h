@@ -33,12 +33,6 @@ inline int status_of(Errc code) {
 // Returns the message for an error that does not come from a handler.
 inline std::string_view generic_error(int status) {
     switch (status) {
-        case 404:
-            return "no such endpoint; the GET endpoints are /, /livez, /readyz, /metrics, "
-                   "/v1/node, /v1/topics, /v1/topics/TOPIC, /v1/topics/TOPIC/messages, /v1/groups, "
-                   "/v1/cluster, /v1/cluster/version, /v1/nodes, /v1/segments, /v1/may-stop, "
-                   "/v1/object-store, /v1/checkpoints, /v1/topic-warnings, /v1/trace, /v1/config "
-                   "and /v1/version";
         case 413:
             return "the request body is too large; the limit is 1 MiB, or 8 KiB for form data";
         case 414: return "the request line is longer than the limit of 8 KiB";

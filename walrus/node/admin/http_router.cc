@@ -34,6 +34,14 @@ void HttpRouter::post(std::string pattern, Handler handler) {
     routes_.push_back({"POST", std::move(pattern), std::move(handler)});
 }
 
+std::vector<std::string> HttpRouter::routes() const {
+    std::vector<std::string> all;
+    all.reserve(routes_.size());
+    for (const Route& route : routes_)
+        all.push_back(std::string(route.method) + ' ' + route.pattern);
+    return all;
+}
+
 std::vector<std::string> HttpRouter::post_patterns() const {
     std::vector<std::string> patterns;
     for (const Route& route : routes_)

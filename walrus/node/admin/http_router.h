@@ -22,6 +22,8 @@ public:
 
     // Runs the handler of the first matching route.  Returns false if no route matches.
     bool dispatch(HttpRequest& request, HttpResponse& response) const;
+    // Returns all routes, each as "METHOD PATTERN".
+    std::vector<std::string> routes() const;
     // Returns the patterns of the POST routes.
     std::vector<std::string> post_patterns() const;
 

@@ -13,6 +13,7 @@ add_dependencies(walrus_rdkafka_test walrusd)
 find_program(WALRUS_SYSTEM_PYTHON python3 PATHS /usr/bin NO_DEFAULT_PATH)
 find_program(WALRUS_SYSTEM_PYTHON python3 REQUIRED)
 set(programs
+  access_matrix_test
   access_test
   acl_enforcement_test
   admin_listener_test
