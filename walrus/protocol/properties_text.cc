@@ -28,11 +28,13 @@ std::vector<PropertyLine> property_lines(std::string_view text, bool is_java) {
     bool continues = false;
     for (std::size_t number = 1; !text.empty(); ++number) {
         const std::size_t end = std::min(text.size(), text.find_first_of("\r\n"));
+        // A backslash that is followed by a space does not continue its line.
+        const bool has_backslash = is_continued(text.substr(0, end));
         std::string_view line = trim_property(text.substr(0, end));
         text.remove_prefix(std::min(text.size(), end + (text.substr(end, 2) == "\r\n" ? 2 : 1)));
         if (!continues && (line.empty() || line.front() == '#' || line.front() == '!')) continue;
         if (!continues) lines.push_back({.number = number, .text = ""});
-        continues = is_java && is_continued(line);
+        continues = is_java && has_backslash;
         if (continues) line.remove_suffix(1);
         lines.back().text += line;
     }
@@ -59,10 +61,11 @@ std::string decode_escapes(std::string_view text) {
     constexpr std::string_view kControls = "\n\r\t\f";
     std::string decoded;
     for (std::size_t i = 0; i < text.size(); ++i) {
-        if (text[i] != '\\' || i + 1 == text.size()) {
+        if (text[i] != '\\') {
             decoded += text[i];
             continue;
         }
+        if (i + 1 == text.size()) break;  // It escaped a space that has been trimmed.
         const char escaped = text[++i];
         const char* digits = text.data() + i + 1;
         std::uint32_t code = 0;

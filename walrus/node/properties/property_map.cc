@@ -40,6 +40,16 @@ std::string name_of_variable(std::string_view variable) {
     return protocol::lower_case_property(name);
 }
 
+// Returns the key and the property of a line, which is at `origin`.
+std::pair<std::string, Property> parse_line(const protocol::PropertyLine& line,
+                                            std::string origin) {
+    const std::string name = protocol::decode_escapes(line.name());
+    return {property_key(name),
+            {.value = std::string(protocol::trim_property(protocol::decode_escapes(line.value()))),
+             .origin = std::move(origin),
+             .name = name}};
+}
+
 }  // namespace
 
 std::string property_key(std::string name) {
@@ -56,11 +66,21 @@ Result<PropertyMap> parse_property_file(const std::string& path, std::string_vie
                      fmt::format("configuration file {} is not text; save it as UTF-8", path)};
     PropertyMap properties;
     for (const protocol::PropertyLine& line : protocol::property_lines(text, true)) {
-        const std::string name = protocol::decode_escapes(line.name());
-        properties[property_key(name)] = {
-            .value = std::string(protocol::trim_property(protocol::decode_escapes(line.value()))),
-            .origin = fmt::format("{}:{}", path, line.number),
-            .name = name};
+        auto [key, property] = parse_line(line, fmt::format("{}:{}", path, line.number));
+        properties[key] = std::move(property);
+    }
+    return properties;
+}
+
+PropertyMap paste_variable(const std::string& variable, const std::string& name,
+                           std::string_view value) {
+    PropertyMap properties;
+    for (const auto& line : protocol::property_lines(fmt::format("{}={}", name, value), true)) {
+        auto [key, property] = parse_line(
+            line, line.number == 1 ? variable : fmt::format("{} (line {})", variable, line.number));
+        // The name of a further line can be a part of a password, so no message may show it.
+        property.name = property.origin;
+        if (!property.value.empty()) properties[key] = std::move(property);
     }
     return properties;
 }
@@ -72,11 +92,18 @@ PropertyMap parse_variables(std::span<const std::string> variables) {
             const std::string name = line.substr(0, line.find('='));
             if (!name.starts_with(prefix) || name == line) continue;
             const std::string key = property_key(name_of_variable(name.substr(prefix.size())));
-            const std::string value(protocol::trim_property(line.substr(name.size() + 1)));
+            const std::string value = line.substr(name.size() + 1);
             // Docker makes no link with this prefix, and a listener may be named SERVICE_PORT.
             const bool is_link = !key.starts_with("listener.name.") && is_service_link(name, value);
-            if (!key.starts_with("cfg.") && !value.empty() && !is_link)
-                properties[key] = {value, name, name};
+            if (key.starts_with("cfg.") || value.empty() || is_link) continue;
+            // The images pass these variables to Java's command line, and not to the file.
+            if (name.ends_with("_OPTS")) {
+                properties[key] = {std::string(protocol::trim_property(value)), name, name};
+                continue;
+            }
+            for (auto& [pasted_key, property] : paste_variable(name, key, value))
+                if (pasted_key == key || !properties.contains(pasted_key))
+                    properties[pasted_key] = std::move(property);
         }
     }
     return properties;

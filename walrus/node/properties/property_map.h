@@ -25,6 +25,12 @@ std::string property_key(std::string name);
 // Parses a file in UTF-8, UTF-16 or ISO 8859-1.  Fails with kInvalidArgument if it is binary.
 Result<PropertyMap> parse_property_file(const std::string& path, std::string_view content);
 
+// Returns the properties that Kafka reads if an image writes `name`=`value` into server.properties.
+// Java decodes the backslashes, and takes each line that continues nothing as another property.
+// Messages about the properties name `variable`.
+PropertyMap paste_variable(const std::string& variable, const std::string& name,
+                           std::string_view value);
+
 // Returns the KAFKA_* variables among "NAME=value" lines, without service links.
 PropertyMap parse_variables(std::span<const std::string> variables);
 

@@ -41,7 +41,8 @@ std::string store_password(Translation& translation, const Endpoint& listener,
     if (!password.empty() || file == nullptr) return password;
     const Result<std::string> content = translation.host().read(kImageSecrets + file->value);
     if (!content) translation.reject(*file, content.error().message);
-    return std::string(protocol::trim_property(content.value_or("")));
+    // The images write the content into server.properties.
+    return protocol::decode_escapes(protocol::trim_property(content.value_or("")));
 }
 
 net::TlsFiles stores_of(Translation& translation, const Endpoint& listener) {

@@ -79,6 +79,32 @@ TEST_F(KafkaConfigTest, FilesAreReadAsPeopleSaveThem) {
     EXPECT_EQ(shown("rack"), "\"\xF0\x9F\x98\x80\"");
 }
 
+TEST_F(KafkaConfigTest, AVariableMeansTheSameAsItsLineInAFile) {
+    for (const auto& [value, rack] :
+         std::map<std::string, std::string>{{R"(a\\w\,b)", R"(a\w,b)"},
+                                            {R"(k\u00f6ln)", "k\xC3\xB6ln"},
+                                            {"one,\\\n   two\n", "one,two"},
+                                            {"one\\ \ntwo", "one"},
+                                            {"one\nnum.partitions=3", "one"}}) {
+        write("broker.rack=" + value);
+        const Config from_file = resolve().value().config;
+        sources = {.environment = {"KAFKA_BROKER_RACK=" + value}};
+        const Config from_variable = resolve().value().config;
+        EXPECT_EQ(from_file.rack, rack);
+        EXPECT_EQ(from_variable.rack, rack);
+        EXPECT_EQ(from_variable.default_partitions, from_file.default_partitions);
+        sources = {};
+    }
+}
+
+TEST_F(KafkaConfigTest, AWarningDoesNotShowTheFurtherLinesOfAVariable) {
+    sources.environment = {"KAFKA_NODE_ID=1\nsecret.part of a password",
+                           "KAFKA_JVM_OPTS=-Da.b=1\n-Dc.d=2"};
+    ASSERT_TRUE(resolve());
+    EXPECT_THAT(warnings,
+                Contains(::testing::EndsWith(": KAFKA_JVM_OPTS, KAFKA_NODE_ID (line 2)")));
+}
+
 TEST_F(KafkaConfigTest, WhatCannotBeHonouredIsRejectedByName) {
     directories["/kafka"] = {"meta.properties"};
     for (const auto& [lines, message] : std::map<std::string, std::string>{
