@@ -4,6 +4,8 @@
 #include <cctype>
 #include <charconv>
 
+#include "walrus/protocol/jaas_text.h"
+
 namespace walrus::protocol {
 namespace {
 
@@ -82,27 +84,7 @@ std::string decode_escapes(std::string_view text) {
 }
 
 std::map<std::string, std::string> jaas_options(std::string_view entry) {
-    constexpr std::string_view kSpace = " \t\r\n";
-    std::map<std::string, std::string> options;
-    for (std::size_t equals = entry.find('='); equals != std::string_view::npos;
-         equals = entry.find('=')) {
-        std::string_view name = entry.substr(0, equals);
-        name = name.substr(0, name.find_last_not_of(kSpace) + 1);
-        name.remove_prefix(name.find_last_of(kSpace) + 1);
-        entry.remove_prefix(std::min(entry.size(), entry.find_first_not_of(kSpace, equals + 1)));
-        const bool is_quoted = entry.starts_with('"') || entry.starts_with('\'');
-        const std::string_view ends = is_quoted ? entry.substr(0, 1) : " \t\r\n;";
-        std::string& value = options[std::string(name)];
-        value.clear();
-        std::size_t at = is_quoted ? 1 : 0;
-        for (; at < entry.size() && ends.find(entry[at]) == std::string_view::npos; ++at) {
-            const bool is_escape = entry[at] == '\\' && at + 1 < entry.size();
-            value += decode_escapes(entry.substr(at, is_escape ? 2 : 1));
-            at += is_escape ? 1 : 0;
-        }
-        entry.remove_prefix(std::min(entry.size(), at + 1));
-    }
-    return options;
+    return parse_jaas_entry(entry).value_or(LoginModule()).options;
 }
 
 std::vector<std::string> split_property_list(std::string_view value) {

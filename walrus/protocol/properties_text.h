@@ -26,6 +26,7 @@ std::string decode_escapes(std::string_view text);
 void append_code_unit(std::uint32_t unit, std::string& text);
 
 // Returns the options of a JAAS entry: LoginModule required name="value" name='value';
+// An entry that parse_jaas_entry() rejects has no options.
 std::map<std::string, std::string> jaas_options(std::string_view entry);
 
 // Returns the items of a comma-separated list, without surrounding white space.

@@ -1,75 +1,66 @@
 #include "walrus/node/properties/jaas.h"
 
-#include <algorithm>
+#include <fmt/format.h>
 
-#include "walrus/protocol/properties_text.h"
+#include <optional>
+#include <vector>
+
+#include "walrus/protocol/jaas_text.h"
 
 namespace walrus::node::properties {
 namespace {
 
-// Removes and returns the text before the next brace or semicolon, without its comments.
-std::string take_jaas_statement(std::string_view& text) {
-    std::string statement;
-    for (char quote = 0; !text.empty();) {
-        const char next = text.front();
-        if (quote == 0 && (next == '{' || next == '}' || next == ';')) break;
-        std::size_t size = quote != 0 && next == '\\' ? 2 : 1;
-        if (quote == 0 && (text.starts_with("/*") || text.starts_with("//") || next == '#')) {
-            const std::string_view end = text.starts_with("/*") ? "*/" : "\n";
-            size = std::min(text.find(end, end.size()), text.size()) + end.size();
-            statement += ' ';
-        } else {
-            statement += text.substr(0, size);
-            if (next == quote)
-                quote = 0;
-            else if (quote == 0 && (next == '"' || next == '\''))
-                quote = next;
-        }
-        text.remove_prefix(std::min(size, text.size()));
+using Options = std::map<std::string, std::string>;
+
+Result<std::vector<protocol::LoginModule>> modules_of(std::string_view text,
+                                                      const std::string& listener) {
+    if (listener.empty()) {
+        const auto login = protocol::parse_jaas_entry(text);
+        if (!login) return login.error();
+        return std::vector{*login};
     }
-    return std::string(protocol::trim_property(statement));
+    auto sections = protocol::parse_jaas_file(text);
+    if (!sections) return sections.error();
+    const auto& own = (*sections)[listener + ".KafkaServer"];
+    return own.empty() ? (*sections)["KafkaServer"] : own;
 }
 
-// Returns the options of a login module.  An entry without its semicolon may have been cut off.
-std::optional<Passwords> module_options(std::string_view text, const std::string& listener,
-                                        std::string_view name) {
-    if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
-    std::map<std::string, std::optional<Passwords>> sections;
-    for (std::string current; !text.empty(); text.remove_prefix(text.empty() ? 0 : 1)) {
-        const std::string statement = take_jaas_statement(text);
-        if (text.starts_with('{')) current = statement;
-        std::optional<Passwords>& options = sections[current];
-        if (!statement.starts_with(name) || !text.starts_with(';')) continue;
+// Returns the options of the login modules of one class.  The first module with an option wins.
+Result<Options> module_options(std::string_view text, const std::string& listener,
+                               std::string_view class_name) {
+    auto modules = modules_of(text, listener);
+    if (!modules) return modules.error();
+    std::optional<Options> options;
+    for (protocol::LoginModule& login : *modules) {
+        if (login.class_name != class_name) continue;
         if (!options) options.emplace();
-        options->merge(protocol::jaas_options(statement));
+        options->merge(login.options);
     }
-    const std::string own = listener + ".KafkaServer";
-    return sections[listener.empty() ? "" : sections.contains(own) ? own : "KafkaServer"];
+    if (options) return *options;
+    return Error{Errc::kNotFound, fmt::format("must use the login module {}", class_name)};
 }
 
 }  // namespace
 
-std::optional<Passwords> jaas_users(std::string_view text, const std::string& listener) {
+Result<Passwords> jaas_users(std::string_view text, const std::string& listener) {
     constexpr std::string_view kUserOption = "user_";
     const auto options =
         module_options(text, listener, "org.apache.kafka.common.security.plain.PlainLoginModule");
-    if (!options) return std::nullopt;
+    if (!options) return options.error();
     Passwords users;
-    for (const auto& [option, password] : *options) {
-        std::string name = option;
-        std::erase(name, '"');
-        if (name.starts_with(kUserOption) && !password.empty())
+    for (const auto& [name, password] : *options)
+        if (name.starts_with(kUserOption) && name != kUserOption && !password.empty())
             users.emplace(name.substr(kUserOption.size()), password);
-    }
     return users;
 }
 
-Passwords jaas_scram_login(std::string_view text, const std::string& listener) {
-    Passwords options =
-        module_options(text, listener, "org.apache.kafka.common.security.scram.ScramLoginModule")
-            .value_or(Passwords());
-    if (options["username"].empty() || options["password"].empty()) return {};
-    return {{options["username"], options["password"]}};
+Result<Passwords> jaas_scram_login(std::string_view text, const std::string& listener) {
+    auto options =
+        module_options(text, listener, "org.apache.kafka.common.security.scram.ScramLoginModule");
+    if (!options) return options.error();
+    const std::string& user = (*options)["username"];
+    const std::string& password = (*options)["password"];
+    return user.empty() || password.empty() ? Passwords() : Passwords{{user, password}};
 }
 
 }  // namespace walrus::node::properties

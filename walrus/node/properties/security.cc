@@ -7,6 +7,7 @@
 
 #include "walrus/base/text.h"
 #include "walrus/node/properties/jaas.h"
+#include "walrus/protocol/jaas_text.h"
 #include "walrus/protocol/properties_text.h"
 
 namespace walrus::node::properties {
@@ -101,20 +102,32 @@ void translate_tls(Translation& translation, const Endpoint& listener, const Pro
 std::string static_jaas(Translation& translation) {
     constexpr std::string_view kJaasFlag = "-Djava.security.auth.login.config=";
     const Property* const options = translation.take({"opts"});
+    std::string path;  // As in Java, the last flag counts.
     for (std::string word : split_words(options == nullptr ? "" : options->value)) {
         std::erase(word, '"');
-        if (!word.starts_with(kJaasFlag)) continue;
-        word.erase(0, kJaasFlag.size());
-        translation.imported.jaas_file = word.substr(word.starts_with("file:") ? 5 : 0);
-        const Result<std::string> text = translation.host().read(translation.imported.jaas_file);
-        if (!text)
-            translation.reject(*options, text.error().message);
-        else if (text->find("${") != std::string::npos)
-            translation.reject(
-                *options, "the JAAS file refers to a Java system property; write the value itself");
-        return text.value_or("");
+        if (word.starts_with(kJaasFlag)) path = word.substr(kJaasFlag.size());
     }
-    return "";
+    if (options == nullptr || path.empty()) return "";
+    if (path.starts_with("file:")) path.erase(0, 5);
+    translation.imported.jaas_file = path;
+    const Result<std::string> text = translation.host().read(path);
+    if (!text)
+        translation.reject(*options, text.error().message);
+    else if (text->find("${") != std::string::npos)
+        translation.reject(
+            *options, "the JAAS file refers to a Java system property; write the value itself");
+    else if (const auto sections = protocol::parse_jaas_file(*text); !sections)
+        translation.reject(*options, fmt::format("{}: {}", path, sections.error().message));
+    return text.value_or("");
+}
+
+// Rejects a listener's JAAS configuration for one mechanism if Kafka could not parse it.
+void check_jaas_syntax(Translation& translation, const Endpoint& listener,
+                       const std::string& mechanism) {
+    const Property* const entry = translation.find(listener.key(mechanism + ".sasl.jaas.config"));
+    if (entry == nullptr) return;
+    if (const auto login = protocol::parse_jaas_entry(entry->value); !login)
+        translation.reject(*entry, login.error().message);
 }
 
 void translate_plain_users(Translation& translation, const Endpoint& listener,
@@ -127,10 +140,9 @@ void translate_plain_users(Translation& translation, const Endpoint& listener,
     else if (users)
         translation.imported.plain_users[listener.name] = *users;
     else if (entry != nullptr)
-        translation.reject(*entry,
-                           "must use org.apache.kafka.common.security.plain.PlainLoginModule, and "
-                           "end with a semicolon");
-    else if (translation.imported.users->empty() && !translation.has_native("client_users"))
+        translation.reject(*entry, users.error().message);
+    else if (users.error().code == Errc::kNotFound && translation.imported.users->empty() &&
+             !translation.has_native("client_users"))
         translation.reject(source, fmt::format("PLAIN has no users; set {}, or name a JAAS file "
                                                "with a PlainLoginModule in KAFKA_OPTS",
                                                listener.key("plain.sasl.jaas.config")));
@@ -170,6 +182,7 @@ std::vector<std::string> translate_sasl(Translation& translation, const Endpoint
             translation.reject(source,
                                "Walrus has no Kerberos (GSSAPI); limit sasl.enabled.mechanisms to "
                                "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 and OAUTHBEARER");
+        check_jaas_syntax(translation, listener, mechanism);
         if (mechanism == "PLAIN") translate_plain_users(translation, listener, source);
         if (mechanism == "OAUTHBEARER" && !listener.has_tls())
             translation.set("sasl_oauthbearer_allow_plaintext", "true", source);
@@ -190,8 +203,10 @@ void translate_scram_users(Translation& translation, const Endpoints& endpoints)
     if (inter_broker.has_sasl() && mechanism.starts_with("SCRAM-")) {
         const std::string entry =
             translation.take_value({inter_broker.key(mechanism + ".sasl.jaas.config")});
-        users.merge(entry.empty() ? jaas_scram_login(static_jaas(translation), inter_broker.name)
-                                  : jaas_scram_login(entry, ""));
+        const auto login = entry.empty()
+                               ? jaas_scram_login(static_jaas(translation), inter_broker.name)
+                               : jaas_scram_login(entry, "");
+        users.merge(login.value_or(Passwords()));
     }
     if (users.empty() && !translation.has_native("client_users"))
         translation.warnings.emplace_back(

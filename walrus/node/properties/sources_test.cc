@@ -180,6 +180,21 @@ TEST_F(KafkaConfigTest, OnlyTheScramLoginThatBrokersUseBecomesAUser) {
     EXPECT_EQ(resolve().value().config.imported.users, (Passwords{{"admin", "a\tb"}}));
 }
 
+TEST_F(KafkaConfigTest, JaasThatDoesNotParseIsRejectedForEveryMechanism) {
+    const std::string sasl = "listeners=SASL_PLAINTEXT://:9092\nsasl.enabled.mechanisms=";
+    for (const char* const lines : {"PLAIN\nlistener.name.sasl_plaintext.plain",
+                                    "SCRAM-SHA-256\nlistener.name.sasl_plaintext.scram-sha-256"}) {
+        write(sasl + lines + ".sasl.jaas.config=M required user_a@b=c;");
+        EXPECT_THAT(shown("rack"), HasSubstr("sasl.jaas.config: invalid JAAS syntax in line 1"));
+    }
+    write(sasl + "PLAIN");
+    files["/jaas"] = "KafkaServer {\nM required };";
+    sources.environment = {
+        "KAFKA_OPTS=-Djava.security.auth.login.config=/old\n"
+        "-Djava.security.auth.login.config=/jaas"};
+    EXPECT_THAT(shown("rack"), HasSubstr("KAFKA_OPTS: /jaas: invalid JAAS syntax in line 2"));
+}
+
 TEST_F(KafkaConfigTest, DataGoesIntoTheVolumeOfKafkasImage) {
     sources.environment = {"KAFKA_CFG_NODE_ID=0", "KAFKA_NODE_ID=5"};
     files["/proc/self/mounts"] = "tmpfs /tmp tmpfs rw 0 0\n/dev/sda /bitnami ext4 rw 0 0\n";
@@ -200,7 +215,8 @@ TEST(JaasUsers, CommentsAndOtherSectionsDefineNoUsers) {
                                   "outer");
     EXPECT_FALSE(
         jaas_users(R"(org.apache.kafka.common.security.plain.PlainLoginModule user_a="cu)", ""));
-    EXPECT_EQ(users, (std::map<std::string, std::string>{{"e", "x//;{\"}"}, {"f@g", "plain"}}));
+    EXPECT_EQ(users.value(),
+              (std::map<std::string, std::string>{{"e", "x//;{\"}"}, {"f@g", "plain"}}));
 }
 
 }  // namespace

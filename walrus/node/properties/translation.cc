@@ -25,13 +25,18 @@ Translation::Translation(PropertyMap properties, std::span<const Given> native, 
     }
 }
 
+const Property* Translation::find(const std::string& name) const {
+    const auto found = properties_.find(property_key(name));
+    return found == properties_.end() || found->second.value.empty() ? nullptr : &found->second;
+}
+
 const Property* Translation::take(std::initializer_list<std::string> names) {
     const Property* first = nullptr;
     for (const std::string& name : names) {
-        const auto found = properties_.find(property_key(name));
-        if (found == properties_.end() || found->second.value.empty()) continue;
-        taken_.insert(found->first);
-        if (first == nullptr) first = &found->second;
+        const Property* const found = find(name);
+        if (found == nullptr) continue;
+        taken_.insert(property_key(name));
+        if (first == nullptr) first = found;
     }
     if (first != nullptr && properties_.contains("config.providers") &&
         first->value.find("${") != std::string::npos)

@@ -27,6 +27,8 @@ public:
     // Returns the first of the properties that is set and not empty, or null.  All of them count
     // as understood.
     const Property* take(std::initializer_list<std::string> names);
+    // Returns the property if it is set and not empty, or null.  It does not count as understood.
+    const Property* find(const std::string& name) const;
     // Returns the value that take() finds, or "".
     std::string take_value(std::initializer_list<std::string> names);
     // Returns the properties that nothing has taken.
