@@ -31,7 +31,7 @@ walrus_room(node
           config/share_settings.cc admin/backup_endpoints.cc
           cluster/space_check.cc config/file_watcher.cc config/listener_security.cc reloader.cc
           seeds/predecessor_removal.cc seeds/seeded_start.cc seeds/stored_identity.cc
-          properties/endpoints.cc properties/jaas.cc properties/membership.cc
+          properties/bitnami.cc properties/endpoints.cc properties/jaas.cc properties/membership.cc
           properties/property_map.cc properties/property_table.cc properties/security.cc
           properties/sources.cc properties/translation.cc config/authorizer_settings.cc
           platform/system_platform.cc

@@ -131,6 +131,13 @@ std::optional<Endpoints> read_endpoints(Translation& translation) {
     return std::nullopt;
 }
 
+bool asks_for_security(const Translation& translation, const std::optional<Endpoints>& endpoints) {
+    return translation.find("authorizer.class.name") != nullptr ||
+           (endpoints && std::ranges::any_of(endpoints->clients, [](const Endpoint& each) {
+                return each.protocol != "plaintext";
+            }));
+}
+
 void translate_listeners(Translation& translation, const Endpoints& endpoints) {
     constexpr const char* kSpareAdminPort = "5999";  // The image's health check tries it too.
     const Port admin_port = Config().admin_port;

@@ -40,6 +40,9 @@ struct Endpoints {
 // Returns nothing if the properties name no listener, or if one is rejected.
 std::optional<Endpoints> read_endpoints(Translation& translation);
 
+// Returns true if there is an authorizer, or if a listener of clients has TLS or SASL.
+bool asks_for_security(const Translation& translation, const std::optional<Endpoints>& endpoints);
+
 // Sets the listeners of the Kafka protocol, and closes the listeners that Kafka does not have.
 void translate_listeners(Translation& translation, const Endpoints& endpoints);
 

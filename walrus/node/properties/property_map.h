@@ -11,8 +11,9 @@ namespace walrus::node::properties {
 
 struct Property {
     std::string value;
-    std::string origin;  // "server.properties:3" or "KAFKA_NODE_ID"
-    std::string name;    // As it was written.
+    std::string origin;       // "server.properties:3" or "KAFKA_NODE_ID"
+    std::string name;         // As it was written.
+    bool is_implied = false;  // An image's script adds it, so it is not reported as unused.
 };
 
 // The keys come from property_key().

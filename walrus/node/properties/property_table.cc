@@ -186,7 +186,7 @@ void translate_table(Translation& translation) {
 void report_remaining(Translation& translation) {
     std::vector<std::string> ignored;
     for (const auto& [key, property] : translation.remaining()) {
-        if (property.value.empty()) continue;
+        if (property.value.empty() || property.is_implied) continue;
         const auto* const unsupported =
             std::ranges::find_if(kUnsupportedProperties, [&name = key](const Unsupported& each) {
                 return name == each.name ||

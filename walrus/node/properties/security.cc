@@ -13,10 +13,8 @@
 namespace walrus::node::properties {
 namespace {
 
-// The images of Apache and Confluent name files in the first directory, and Bitnami's in the
-// second.
+// The images of Apache and Confluent name files in this directory.
 constexpr const char* kImageSecrets = "/etc/kafka/secrets/";
-constexpr const char* kBitnamiCertificates = "/opt/bitnami/kafka/config/certs/";
 
 // `kind` is "keystore" or "truststore".
 std::string store_path(Translation& translation, const Endpoint& listener,
@@ -24,20 +22,14 @@ std::string store_path(Translation& translation, const Endpoint& listener,
     const std::string name = fmt::format("ssl.{}.location", kind);
     std::string path = translation.take_value({listener.key(name), name});
     const std::string file = translation.take_value({fmt::format("ssl.{}.filename", kind)});
-    if (!path.empty()) return path;
-    if (!file.empty()) return kImageSecrets + file;
-    const std::string usual = fmt::format("kafka.{}.jks", kind);
-    return translation.host().list(kBitnamiCertificates).contains(usual)
-               ? kBitnamiCertificates + usual
-               : "";
+    return path.empty() && !file.empty() ? kImageSecrets + file : path;
 }
 
 // `kind` is "keystore", "key" or "truststore".
 std::string store_password(Translation& translation, const Endpoint& listener,
                            const std::string& kind) {
     const std::string name = fmt::format("ssl.{}.password", kind);
-    std::string password =
-        translation.take_value({listener.key(name), name, "certificate.password"});
+    std::string password = translation.take_value({listener.key(name), name});
     const Property* const file = translation.take({fmt::format("ssl.{}.credentials", kind)});
     if (!password.empty() || file == nullptr) return password;
     const Result<std::string> content = translation.host().read(kImageSecrets + file->value);
@@ -48,8 +40,9 @@ std::string store_password(Translation& translation, const Endpoint& listener,
 
 net::TlsFiles stores_of(Translation& translation, const Endpoint& listener) {
     const std::string key_store = store_path(translation, listener, "keystore");
+    const auto& key_files = translation.config().key_files;
     return {.certificate = key_store,
-            .key = key_store,
+            .key = key_files.contains(key_store) ? key_files.at(key_store) : key_store,
             .authority = store_path(translation, listener, "truststore"),
             .passwords = net::StorePasswords{store_password(translation, listener, "keystore"),
                                              store_password(translation, listener, "key"),
@@ -59,13 +52,10 @@ net::TlsFiles stores_of(Translation& translation, const Endpoint& listener) {
 // Returns the listener's tls_auth.  With SASL, Kafka obeys only the listener's own property.
 std::string client_auth_of(Translation& translation, const Endpoint& listener,
                            const net::TlsFiles& files) {
-    const Property* property =
-        translation.take({listener.key("ssl.client.auth"),
-                          fmt::format("tls.{}.client.auth", listener.name), "tls.client.auth"});
+    const Property* property = translation.take({listener.key("ssl.client.auth")});
     if (property == nullptr && !listener.has_sasl())
         property = translation.take({"ssl.client.auth"});
-    if (property == nullptr)
-        return files.key.starts_with(kBitnamiCertificates) ? "required" : "none";
+    if (property == nullptr) return "none";
     const std::string value = protocol::lower_case_property(property->value);
     if (value != "none" && value != "requested" && value != "required")
         translation.reject(*property, "must be none, requested or required");
@@ -141,37 +131,17 @@ void translate_plain_users(Translation& translation, const Endpoint& listener,
         translation.imported.plain_users[listener.name] = *users;
     else if (entry != nullptr)
         translation.reject(*entry, users.error().message);
-    else if (users.error().code == Errc::kNotFound && translation.imported.users->empty() &&
-             !translation.has_native("client_users"))
+    else if (users.error().code == Errc::kNotFound && !translation.has_native("client_users"))
         translation.reject(source, fmt::format("PLAIN has no users; set {}, or name a JAAS file "
                                                "with a PlainLoginModule in KAFKA_OPTS",
                                                listener.key("plain.sasl.jaas.config")));
 }
 
-// Bitnami's image has these users for all mechanisms.
-std::map<std::string, std::string> listed_users(Translation& translation) {
-    const auto split = [](std::string list) {
-        std::ranges::replace(list, ';', ',');
-        return protocol::split_property_list(list);
-    };
-    std::map<std::string, std::string> users;
-    const Property* const list = translation.take({"client.users"});
-    if (list == nullptr) return users;
-    const auto names = split(list->value);
-    const auto passwords = split(translation.take_value({"client.passwords"}));
-    if (names.size() != passwords.size())
-        translation.reject(*list, "KAFKA_CLIENT_PASSWORDS must have a password for each user");
-    for (std::size_t i = 0; i < std::min(names.size(), passwords.size()); ++i)
-        users[names[i]] = passwords[i];
-    return users;
-}
-
 // Returns the listener's mechanisms.
 std::vector<std::string> translate_sasl(Translation& translation, const Endpoint& listener,
                                         Property source) {
-    translation.imported.users = listed_users(translation);
-    source.value =
-        translation.imported.users->empty() ? "GSSAPI" : "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512";
+    translation.imported.users = translation.config().scram_users;
+    source.value = "GSSAPI";
     if (const Property* const listed =
             translation.take({listener.key("sasl.enabled.mechanisms"), "sasl.enabled.mechanisms"});
         listed != nullptr)

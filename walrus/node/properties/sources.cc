@@ -10,6 +10,7 @@
 
 #include "walrus/env/posix_env.h"
 #include "walrus/env/whole_file.h"
+#include "walrus/node/properties/bitnami.h"
 #include "walrus/node/properties/membership.h"
 #include "walrus/node/properties/property_table.h"
 #include "walrus/node/properties/security.h"
@@ -41,9 +42,10 @@ Result<FileContent> read_either_format(const std::string& path, const Host& host
 }
 
 // Returns the properties that are mounted where Kafka's images look for them.
-Result<PropertyMap> mounted_properties(const Host& host) {
+Result<PropertyMap> mounted_properties(const Sources& sources, const Host& host) {
+    const std::string of_bitnami = bitnami_mounted_directory(sources.environment);
     for (const std::string directory :
-         {"/mnt/shared/config", "/bitnami/kafka/config", "/opt/bitnami/kafka/config",
+         {"/mnt/shared/config", of_bitnami.c_str(), "/opt/bitnami/kafka/config",
           "/opt/kafka/config", "/opt/kafka/config/kraft", "/etc/kafka"}) {
         if (!host.list(directory).contains("server.properties")) continue;
         // A host can have an installation of Kafka in these directories.
@@ -55,6 +57,16 @@ Result<PropertyMap> mounted_properties(const Host& host) {
         return text ? parse_property_file(path, *text) : text.error();
     }
     return PropertyMap();
+}
+
+// Returns the configuration that Kafka's image would derive from the variables and from `file`.
+KafkaConfig read_kafka_config(const Sources& sources, const PropertyMap& file,
+                              std::span<const Given> native, const Host& host) {
+    if (auto converted = convert_bitnami(sources.environment, file, native, host))
+        return *std::move(converted);
+    PropertyMap properties = parse_variables(sources.environment);
+    properties.insert(file.begin(), file.end());
+    return {.properties = std::move(properties)};
 }
 
 std::vector<Given> joined(std::initializer_list<std::span<const Given>> parts) {
@@ -78,11 +90,7 @@ bool has_broker(const Host& host, const std::string& directory) {
 bool would_drop_security(Translation& translation) {
     if (translation.has_native("client_tls") || translation.has_native("client_login"))
         return false;
-    const std::optional<Endpoints> endpoints = read_endpoints(translation);
-    return translation.take({"authorizer.class.name"}) != nullptr ||
-           (endpoints && std::ranges::any_of(endpoints->clients, [](const Endpoint& each) {
-                return each.protocol != "plaintext";
-            }));
+    return asks_for_security(translation, read_endpoints(translation));
 }
 
 // Returns the reason for which the variables do not apply, or "".
@@ -167,12 +175,12 @@ Result<CombinedSources> combine_sources(const Sources& sources, const Host& host
                                  sources.file)};
     if (sources.is_ephemeral) return CombinedSources{native};
 
-    const auto base = file->properties ? *file->properties : mounted_properties(host);
+    const auto base = file->properties ? *file->properties : mounted_properties(sources, host);
     if (!base) return base.error();
-    PropertyMap properties = parse_variables(sources.environment);
-    properties.insert(base->begin(), base->end());
-    if (!file->properties && !has_broker_property(properties)) return CombinedSources{native};
-    Translation translation(std::move(properties), native, host);
+    KafkaConfig config = read_kafka_config(sources, *base, native, host);
+    if (!file->properties && !has_broker_property(config.properties))
+        return CombinedSources{native};
+    Translation translation(std::move(config), native, host);
     translation.imported.uses_variables = !file->properties;
     translate_all(translation, !data_dir_of(joined({translation.overrides, last}), "").empty());
     CombinedSources combined{
@@ -191,6 +199,9 @@ Result<CombinedSources> combine_sources(const Sources& sources, const Host& host
             return CombinedSources{native};
         }
     }
+    // A variable that could not be converted makes the translation miss properties.
+    if (!translation.config().problems.empty())
+        translation.problems = translation.config().problems;
     if (!translation.problems.empty())
         return Error{Errc::kInvalidArgument,
                      fmt::format("{}", fmt::join(translation.problems, "\n"))};

@@ -195,6 +195,107 @@ TEST_F(KafkaConfigTest, JaasThatDoesNotParseIsRejectedForEveryMechanism) {
     EXPECT_THAT(shown("rack"), HasSubstr("KAFKA_OPTS: /jaas: invalid JAAS syntax in line 2"));
 }
 
+class BitnamiTest : public KafkaConfigTest {
+public:
+    void set_variables(const std::string& protocol, std::vector<std::string> more = {}) {
+        more.insert(
+            more.end(),
+            {"KAFKA_CFG_LISTENERS=INTERNAL://:9092,OUTER://:9094",
+             "KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP=INTERNAL:PLAINTEXT,OUTER:" + protocol});
+        sources.environment = std::move(more);
+    }
+    std::string security(const std::string& key) {
+        const auto resolved = resolve();
+        if (!resolved) return resolved.error().message;
+        const auto& all = resolved->config.listener_security;
+        return all.contains("outer." + key) ? all.at("outer." + key) : "";
+    }
+
+    const std::string mounted = "/bitnami/kafka/config/certs";
+    const std::string installed = "/opt/bitnami/kafka/config/certs";
+    const std::set<std::string> stores = {"kafka.keystore.jks", "kafka.truststore.jks"};
+};
+
+TEST_F(BitnamiTest, SslRequiresACertificateWhereverTheStoresAre) {
+    set_variables("SSL");
+    EXPECT_THAT(security("tls_auth"), HasSubstr("kafka.keystore.jks must be in " + mounted));
+    for (const std::string& directory : {installed, mounted}) {
+        directories[directory] = stores;
+        EXPECT_EQ(security("tls_auth"), "required");
+        EXPECT_EQ(security("tls_ca"), directory + "/kafka.truststore.jks");
+        EXPECT_TRUE(warnings.empty());
+    }
+    set_variables("SSL", {"KAFKA_CFG_SSL_KEYSTORE_LOCATION=" + installed + "/kafka.keystore.jks",
+                          "KAFKA_TLS_TRUSTSTORE_FILE=/trusted"});
+    EXPECT_EQ(security("tls_key"), mounted + "/kafka.keystore.jks");
+    EXPECT_EQ(security("tls_ca"), "/trusted");
+    EXPECT_EQ(security("tls_auth"), "required");
+    set_variables("SSL", {"KAFKA_TLS_CLIENT_AUTH=none", "KAFKA_CFG_SSL_CLIENT_AUTH=requested"});
+    EXPECT_EQ(security("tls_auth"), "asked");
+}
+
+TEST_F(BitnamiTest, SaslSslRequiresACertificateOnlyThroughTheVariableOfItsListener) {
+    directories[installed] = stores;
+    set_variables("SASL_SSL", {"KAFKA_CLIENT_PASSWORDS=a", "KAFKA_TLS_CLIENT_AUTH=required"});
+    EXPECT_EQ(security("tls_auth"), "none");
+    sources.environment.emplace_back("KAFKA_TLS_OUTER_CLIENT_AUTH=required");
+    EXPECT_EQ(security("tls_auth"), "required");
+}
+
+TEST_F(BitnamiTest, PemHasItsKeyInASeparateFile) {
+    directories[mounted] = {"kafka.keystore.pem", "kafka.keystore.key", "kafka.truststore.pem"};
+    set_variables("SSL", {"KAFKA_TLS_TYPE=PEM"});
+    EXPECT_EQ(security("tls_cert"), mounted + "/kafka.keystore.pem");
+    EXPECT_EQ(security("tls_key"), mounted + "/kafka.keystore.key");
+    EXPECT_EQ(security("tls_ca"), mounted + "/kafka.truststore.pem");
+}
+
+TEST_F(BitnamiTest, TheInterBrokerUserHasPlainOnlyAtItsListener) {
+    files["/secret"] = "1;2\n";
+    sources.environment = {
+        "KAFKA_CFG_LISTENERS=INTERNAL://:9092,OUTER://:9094",
+        "KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP=INTERNAL:SASL_PLAINTEXT,OUTER:SASL_PLAINTEXT",
+        "KAFKA_CLIENT_USERS=a b", "KAFKA_CLIENT_PASSWORDS_FILE=/secret"};
+    EXPECT_THAT(shown("rack"), HasSubstr("KAFKA_INTER_BROKER_PASSWORD: must be set"));
+    sources.environment.emplace_back("KAFKA_INTER_BROKER_PASSWORD=3");
+    const ImportedConfig imported = resolve().value().config.imported;
+    const Passwords clients = {{"a", "1"}, {"b", "2"}};
+    EXPECT_EQ(imported.users, clients);
+    EXPECT_EQ(imported.plain_users.at("outer"), clients);
+    EXPECT_EQ(imported.plain_users.at("internal"),
+              (Passwords{{"a", "1"}, {"b", "2"}, {"user", "3"}}));
+    EXPECT_TRUE(warnings.empty());
+}
+
+TEST_F(BitnamiTest, AMountedJaasFileReplacesTheListedPlainUsers) {
+    directories["/bitnami/kafka/config"] = {"kafka_jaas.conf"};
+    files["/bitnami/kafka/config/kafka_jaas.conf"] =
+        "KafkaServer { org.apache.kafka.common.security.plain.PlainLoginModule required; };";
+    set_variables("SASL_PLAINTEXT", {"KAFKA_CLIENT_PASSWORDS=a"});
+    EXPECT_THAT(resolve().value().config.imported.jaas_listeners, Contains("outer"));
+}
+
+TEST_F(BitnamiTest, VariablesThatWouldAdmitOtherClientsThanInTheImageAreRejected) {
+    directories[mounted] = stores;
+    set_variables("SASL_SSL");
+    EXPECT_THAT(shown("rack"), HasSubstr("KAFKA_CLIENT_PASSWORDS: must be set"));
+    for (const std::string name :
+         {"KAFKA_SSL_CLIENT_AUTH", "KAFKA_SUPER_USERS", "KAFKA_TLS_TYPE"}) {
+        set_variables("SSL", {name + "=none"});
+        EXPECT_THAT(shown("rack"), ::testing::StartsWith(name + ": "));
+    }
+    directories["/bitnami/kafka/config"] = {"server.properties"};
+    files["/bitnami/kafka/config/server.properties"] =
+        "listeners=SSL://:9092\nssl.keystore.location=/keys";
+    sources.environment = {};
+    EXPECT_TRUE(resolve());
+    for (const std::string variable :
+         {"KAFKA_CFG_LISTENERS=PLAINTEXT://:9092", "KAFKA_TLS_CLIENT_AUTH=required"}) {
+        sources.environment = {variable};
+        EXPECT_THAT(shown("rack"), ::testing::StartsWith(variable.substr(0, variable.find('='))));
+    }
+}
+
 TEST_F(KafkaConfigTest, DataGoesIntoTheVolumeOfKafkasImage) {
     sources.environment = {"KAFKA_CFG_NODE_ID=0", "KAFKA_NODE_ID=5"};
     files["/proc/self/mounts"] = "tmpfs /tmp tmpfs rw 0 0\n/dev/sda /bitnami ext4 rw 0 0\n";

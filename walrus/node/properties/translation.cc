@@ -6,11 +6,11 @@
 
 namespace walrus::node::properties {
 
-Translation::Translation(PropertyMap properties, std::span<const Given> native, const Host& host)
-    : properties_(std::move(properties)), host_(host) {
+Translation::Translation(KafkaConfig config, std::span<const Given> native, const Host& host)
+    : config_(std::move(config)), host_(host) {
     constexpr std::string_view kOwnPrefix = "walrus.";
     for (const Given& one : native) native_.insert(find_setting(one.name)->name);
-    for (const auto& [key, property] : properties_) {
+    for (const auto& [key, property] : config_.properties) {
         if (!key.starts_with(kOwnPrefix)) continue;
         taken_.insert(key);
         std::string name = key.substr(kOwnPrefix.size());
@@ -26,8 +26,9 @@ Translation::Translation(PropertyMap properties, std::span<const Given> native, 
 }
 
 const Property* Translation::find(const std::string& name) const {
-    const auto found = properties_.find(property_key(name));
-    return found == properties_.end() || found->second.value.empty() ? nullptr : &found->second;
+    const auto found = config_.properties.find(property_key(name));
+    return found == config_.properties.end() || found->second.value.empty() ? nullptr
+                                                                            : &found->second;
 }
 
 const Property* Translation::take(std::initializer_list<std::string> names) {
@@ -38,7 +39,7 @@ const Property* Translation::take(std::initializer_list<std::string> names) {
         taken_.insert(property_key(name));
         if (first == nullptr) first = found;
     }
-    if (first != nullptr && properties_.contains("config.providers") &&
+    if (first != nullptr && config_.properties.contains("config.providers") &&
         first->value.find("${") != std::string::npos)
         reject(*first,
                "Walrus has no config.providers; write the value itself, or set a KAFKA_* variable");
@@ -51,7 +52,7 @@ std::string Translation::take_value(std::initializer_list<std::string> names) {
 }
 
 PropertyMap Translation::remaining() const {
-    PropertyMap rest = properties_;
+    PropertyMap rest = config_.properties;
     for (const std::string& key : taken_) rest.erase(key);
     return rest;
 }

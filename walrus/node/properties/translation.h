@@ -19,10 +19,20 @@ struct Host {
     std::function<std::set<std::string>(const std::string& directory)> list;
 };
 
+// Everything with which Kafka would be started.
+struct KafkaConfig {
+    PropertyMap properties = {};
+    // The passwords that an image passes to `kafka-storage format --add-scram`, by user.
+    std::map<std::string, std::string> scram_users = {};
+    // The files of private keys that are not in their key store, by the location of that store.
+    std::map<std::string, std::string> key_files = {};
+    std::vector<std::string> problems = {};  // The variables that could not be converted.
+};
+
 class Translation {
 public:
     // `native` has the settings that are given under Walrus's own names.
-    Translation(PropertyMap properties, std::span<const Given> native, const Host& host);
+    Translation(KafkaConfig config, std::span<const Given> native, const Host& host);
 
     // Returns the first of the properties that is set and not empty, or null.  All of them count
     // as understood.
@@ -34,6 +44,7 @@ public:
     // Returns the properties that nothing has taken.
     PropertyMap remaining() const;
     bool has_native(std::string_view setting) const { return native_.contains(setting); }
+    const KafkaConfig& config() const { return config_; }
     const Host& host() const { return host_; }
 
     void set(std::string setting, std::string value, const Property& source);
@@ -46,7 +57,7 @@ public:
     std::vector<std::string> problems;
 
 private:
-    const PropertyMap properties_;
+    const KafkaConfig config_;
     const Host& host_;
     std::set<std::string> taken_;
     std::set<std::string_view> native_;

@@ -91,8 +91,11 @@ class KafkaCompose(unittest.TestCase):
                         " >>/etc/confluent/docker/ensure && /etc/confluent/docker/run"],
             "healthcheck": {"test": f"/opt/kafka/bin/kafka-broker-api-versions.sh {connect}"},
             "environment": variables(
-                "KAFKA_", advertised_listeners="SASL_PLAINTEXT://kafka:9092", client_users="app",
-                client_passwords="a b", controller_quorum_voters="1@kafka:29093")}})["kafka"]
+                "KAFKA_", advertised_listeners="SASL_PLAINTEXT://kafka:9092",
+                controller_quorum_voters="1@kafka:29093", sasl_enabled_mechanisms="PLAIN",
+                listener_name_sasl__plaintext_plain_sasl_jaas_config=(
+                    "org.apache.kafka.common.security.plain.PlainLoginModule required \\\n"
+                    'user_app="a b";'))}})["kafka"]
         created = kafka.run(f"kafka-topics {connect} --create --if-not-exists --topic orders "
                             "--partitions 2 --config retention.ms=1000")
         self.assertEqual(created.returncode, 0, created.stderr)

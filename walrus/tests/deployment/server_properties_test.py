@@ -136,6 +136,20 @@ class ServerProperties(unittest.TestCase):
         self.assertIn("password is wrong", wrong.stderr)
         self.assertNotIn("hidden", wrong.stdout + wrong.stderr)
 
+    def test_bitnamis_pem_files_give_mutual_tls(self):
+        authority = Authority(self.files / "certs")
+        own = authority.issue("kafka.keystore")
+        (self.files / "certs/kafka.truststore.pem").write_text(authority.file.read_text())
+        broker = self.enterContext(subprocess.Popen(
+            [os.environ["WALRUSD"], *SMALL, "--admin-port=off", f"--data-dir={self.files}/data"],
+            stdout=subprocess.PIPE, text=True, env={
+                "KAFKA_CFG_LISTENERS": f"SSL://127.0.0.1:{self.first}", "KAFKA_TLS_TYPE": "PEM",
+                "KAFKA_MOUNTED_CONF_DIR": str(self.files), "WALRUS_RAFT_PORT": "0"}))
+        self.addCleanup(broker.kill)
+        self.assertIn("ready", broker.stdout.readline())
+        self.assertTrue(self.is_served(self.first, authority, own))
+        self.assertFalse(self.is_served(self.first, authority))
+
     def test_the_issuer_of_a_key_in_a_truststore_is_not_trusted(self):
         authority = Authority(self.files / "ca")
         own = self.publish_key_store(authority)
