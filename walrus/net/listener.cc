@@ -2,10 +2,12 @@
 
 #include <fmt/format.h>
 
+#include <asio/ip/v6_only.hpp>
 #include <cerrno>
 #include <utility>
 
 #include "walrus/base/log.h"
+#include "walrus/net/socket_address.h"
 
 namespace walrus::net {
 namespace {
@@ -19,8 +21,8 @@ constexpr std::uint64_t kAcceptPauseMs = 100;
 constexpr std::uint64_t kShortageMs = 60'000;
 
 std::string text_of(const tcp::endpoint& endpoint) {
-    const std::string address = endpoint.address().to_string();
-    const bool is_v6 = endpoint.address().is_v6();
+    const std::string address = unmapped_address(endpoint.address().to_string());
+    const bool is_v6 = address.find(':') != std::string::npos;
     return (is_v6 ? "[" + address + "]" : address) + ":" + std::to_string(endpoint.port());
 }
 
@@ -39,8 +41,9 @@ Result<std::shared_ptr<Listener>> Listener::bind(AsioLoop& loop, std::string nam
                                                  OnAccept on_accept) {
     asio::error_code error;
     tcp::resolver resolver(loop.context());
-    const auto found = resolver.resolve(
-        host, std::to_string(port), tcp::resolver::passive | tcp::resolver::numeric_service, error);
+    const auto found =
+        resolver.resolve(host_to_bind(host), std::to_string(port),
+                         tcp::resolver::passive | tcp::resolver::numeric_service, error);
     if (error)
         return Error{Errc::kInvalidArgument,
                      name + ": host '" + host + "': the DNS lookup failed: " + error.message()};
@@ -59,6 +62,7 @@ Status Listener::bind_to(const tcp::endpoint& endpoint) {
     asio::error_code error;
     tcp::acceptor& acceptor = acceptor_.emplace(loop_.context());
     acceptor.open(endpoint.protocol(), error);
+    if (!error && endpoint.address().is_v6()) acceptor.set_option(asio::ip::v6_only(false), error);
     // What an earlier process left in TIME_WAIT does not keep the port.
     if (!error) acceptor.set_option(tcp::acceptor::reuse_address(true), error);
     if (!error) acceptor.bind(endpoint, error);

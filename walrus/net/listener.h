@@ -21,7 +21,7 @@ public:
 
     // Reserves the port.  The kernel refuses connections until listen() is called.  `name` says in
     // messages whose port it is.  kBusy: the port is in use; kInvalidArgument: the host is not an
-    // address of this machine; kIo.
+    // address of this machine; kIo.  An empty host and "::" bind all IPv4 and IPv6 addresses.
     static Result<std::shared_ptr<Listener>> bind(AsioLoop& loop, std::string name,
                                                   const std::string& host, std::uint16_t port,
                                                   OnAccept on_accept);

@@ -24,9 +24,11 @@ std::vector<Endpoint> parse_endpoints(Translation& translation, const Property* 
         const auto address =
             end == std::string::npos ? std::nullopt : parse_address(entry.substr(end + 3));
         if (address)
-            endpoints.push_back({.name = protocol::lower_case_property(entry.substr(0, end)),
-                                 .bound = *address,
-                                 .advertised = *address});
+            endpoints.push_back(
+                {.name = protocol::lower_case_property(entry.substr(0, end)),
+                 // Java binds both families, even for 0.0.0.0.
+                 .bound = {address->is_wildcard() ? kAllAddresses : address->host, address->port},
+                 .advertised = *address});
         else
             translation.reject(
                 *list, fmt::format("'{}' must be NAME://HOST:PORT, with a port from 1 to 65535",
@@ -64,7 +66,8 @@ std::vector<Endpoint> join_addresses(Translation& translation, const Property* b
             translation.reject(*advertised, fmt::format("listeners has no listener named '{}'",
                                                         printable(each.name)));
         } else {
-            each.bound.host.clear();  // Confluent's image derives the listeners in this way.
+            each.bound.host =
+                kAllAddresses;  // Confluent's image derives the listeners in this way.
             all.push_back(std::move(each));
         }
     }
@@ -75,7 +78,7 @@ std::vector<Endpoint> join_addresses(Translation& translation, const Property* b
 
 std::string Address::text() const {
     if (host.find(':') != std::string::npos) return fmt::format("[{}]:{}", host, port);
-    return fmt::format("{}:{}", host.empty() ? "0.0.0.0" : host, port);
+    return fmt::format("{}:{}", host, port);
 }
 
 std::optional<Address> parse_address(std::string_view text) {

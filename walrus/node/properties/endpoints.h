@@ -5,8 +5,11 @@
 
 namespace walrus::node::properties {
 
+// The host of a listener that serves IPv4 and IPv6, or only IPv4 if the kernel has no IPv6.
+inline constexpr const char* kAllAddresses = "::";
+
 struct Address {
-    std::string host = {};  // Without brackets.  It is empty for all addresses of this host.
+    std::string host = {};  // Without brackets.  Only an advertised host can be empty.
     std::uint16_t port = 0;
 
     bool is_wildcard() const { return host.empty() || host == "0.0.0.0" || host == "::"; }

@@ -52,6 +52,17 @@ Address peer_address_of(const Translation& translation, const Endpoints& endpoin
     return address;
 }
 
+// Returns true if the properties give every host full access, through the controller listener and
+// through a listener of clients.  A peer listener on loopback would then protect nothing.
+bool is_open_to_all(const Translation& translation, const Endpoints& endpoints) {
+    const auto is_open = [](const Endpoint& each) {
+        return each.bound.host == kAllAddresses && each.protocol == "plaintext";
+    };
+    return is_open(endpoints.controller) && std::ranges::any_of(endpoints.clients, is_open) &&
+           !asks_for_security(translation, endpoints) && !translation.has_native("client_rules") &&
+           !translation.has_native("super_users");
+}
+
 void translate_seeds(Translation& translation, const Endpoints& endpoints, const Property& source,
                      const std::vector<Voter>& voters, std::uint32_t id) {
     Address advertised = peer_address_of(translation, endpoints, voters, id);
@@ -80,9 +91,10 @@ void translate_seeds(Translation& translation, const Endpoints& endpoints, const
     }
     const bool is_local = std::ranges::all_of(
         voters, [](const Voter& voter) { return is_loopback(voter.address.host); });
-    if (is_local && is_loopback(advertised.host)) bound.host = advertised.host;
+    if (is_local && is_loopback(advertised.host) && !is_open_to_all(translation, endpoints))
+        bound.host = advertised.host;
     translation.set("seeds", fmt::format("{}", fmt::join(seeds, ",")), source);
-    translation.set("raft_host", bound.host.empty() ? "0.0.0.0" : bound.host, endpoints.source);
+    translation.set("raft_host", bound.host, endpoints.source);
     translation.set("raft_port", std::to_string(bound.port), endpoints.source);
     translation.set("raft_advertise_host", advertised.host, source);
     translation.set("raft_advertise_port", std::to_string(advertised.port), source);

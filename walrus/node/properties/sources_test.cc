@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "walrus/node/cluster/peer_options.h"
 #include "walrus/node/properties/jaas.h"
 
 namespace walrus::node::properties {
@@ -49,10 +50,21 @@ TEST_F(KafkaConfigTest, VotersBecomeSeedsAndUnusedPropertiesAreListed) {
     EXPECT_EQ(shown("seeds"), R"(["a:9093", "b:9093", "c:9093"])");
     EXPECT_EQ(shown("raft_advertise_host"), R"("b")");
     EXPECT_EQ(shown("kafka_listeners"),
-              "\"plaintext=plaintext://0.0.0.0:9092=host.test:9092,outer=plaintext://"
-              "0.0.0.0:9094=[::1]:19094\"");
+              "\"plaintext=plaintext://[::]:9092=host.test:9092,outer=plaintext://"
+              "[::]:9094=[::1]:19094\"");
     EXPECT_EQ(shown("extra_data_dirs"), R"(["/b"])");
     EXPECT_THAT(warnings, Contains(::testing::EndsWith(": num.network.threads, ssl.key.password")));
+}
+
+TEST_F(KafkaConfigTest, AControllerOnAllAddressesStaysOnLoopbackIfItsVotersAreLocalAndAclsApply) {
+    const std::string single =
+        "node.id=1\ncontroller.quorum.voters=1@localhost:9093\n"
+        "listeners=PLAINTEXT://0.0.0.0:9092,CONTROLLER://:9093\n";
+    write(single);
+    EXPECT_THAT(shown("kafka_listeners"), HasSubstr("://[::]:9092="));
+    EXPECT_EQ(shown("raft_host"), R"("::")");
+    write(single + "authorizer.class.name=kafka.security.authorizer.AclAuthorizer");
+    EXPECT_TRUE(is_loopback(resolve().value().config.raft_host));
 }
 
 TEST_F(KafkaConfigTest, TheFinestUnitOfRetentionWinsAndANegativeValueKeepsEverything) {
