@@ -57,17 +57,22 @@ std::string protocol_of(Translation& translation, const Property& source, const 
 // Returns all listeners with their advertised addresses.
 std::vector<Endpoint> join_addresses(Translation& translation, const Property* bound,
                                      const Property* advertised) {
-    std::vector<Endpoint> all = parse_endpoints(translation, bound);
+    // The images of Apache and Confluent derive the listeners from this variable.
+    const bool derives_listeners =
+        bound == nullptr && advertised->origin == "KAFKA_ADVERTISED_LISTENERS";
+    const Property kafka_default{"PLAINTEXT://:9092", "", "listeners"};
+    std::vector<Endpoint> all;
+    if (!derives_listeners)
+        all = parse_endpoints(translation, bound != nullptr ? bound : &kafka_default);
     for (Endpoint& each : parse_endpoints(translation, advertised)) {
         const auto listener = std::ranges::find(all, each.name, &Endpoint::name);
         if (listener != all.end()) {
             listener->advertised = each.advertised;
-        } else if (bound != nullptr) {
+        } else if (!derives_listeners) {
             translation.reject(*advertised, fmt::format("listeners has no listener named '{}'",
                                                         printable(each.name)));
         } else {
-            each.bound.host =
-                kAllAddresses;  // Confluent's image derives the listeners in this way.
+            each.bound.host = kAllAddresses;
             all.push_back(std::move(each));
         }
     }

@@ -67,6 +67,18 @@ TEST_F(KafkaConfigTest, AControllerOnAllAddressesStaysOnLoopbackIfItsVotersAreLo
     EXPECT_TRUE(is_loopback(resolve().value().config.raft_host));
 }
 
+TEST_F(KafkaConfigTest, ListenersAreDerivedOnlyFromTheVariableOfApacheAndConfluent) {
+    sources.environment = {"KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://a:19092"};
+    EXPECT_THAT(shown("kafka_listeners"), HasSubstr("[::]:19092=a:19092"));
+    sources.environment = {"KAFKA_CFG_ADVERTISED_LISTENERS=PLAINTEXT://a:19092"};
+    EXPECT_THAT(shown("kafka_listeners"), HasSubstr("[::]:9092=a:19092"));
+    sources.environment = {};
+    write("advertised.listeners=PLAINTEXT://a:19092");
+    EXPECT_THAT(shown("kafka_listeners"), HasSubstr("[::]:9092=a:19092"));
+    write("advertised.listeners=SSL://a:19092");
+    EXPECT_THAT(shown("kafka_listeners"), HasSubstr("listeners has no listener named 'ssl'"));
+}
+
 TEST_F(KafkaConfigTest, TheFinestUnitOfRetentionWinsAndANegativeValueKeepsEverything) {
     write("log.retention.minutes=2\nlog.retention.hours=1");
     EXPECT_EQ(shown("topic_defaults"), R"({ "retention.ms" = "120000" })");
