@@ -22,7 +22,7 @@ walrus_room(node
           cluster/scrub_report.cc
           cluster/stop_check.cc cluster/trace_page.cc cluster/version_admin.cc
           memory/memory_limit.cc memory/memory_manager.cc memory/memory_plan.cc
-          memory/memory_report.cc cgroups.cc usable_cores.cc
+          memory/memory_report.cc memory/ring_size.cc cgroups.cc usable_cores.cc
           admin/http_message.cc admin/http_router.cc config/ephemeral.cc
           config/maintenance_settings.cc config/object_store_settings.cc
           remote/object_store_host.cc remote/object_store_report.cc remote/object_store_routes.cc

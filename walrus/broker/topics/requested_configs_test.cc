@@ -69,6 +69,21 @@ TEST_F(RequestedConfigsTest, AnInheritedFactorIsReachedAsBrokersJoinAndAnExplici
     EXPECT_THAT(world_.consume("t"), ::testing::ElementsAre(Consumed{0, "early"}));
 }
 
+TEST_F(RequestedConfigsTest, AMessageLimitThatTheBrokersCannotMeetIsRejected) {
+    world_.make(1);
+    const ConfigEntry unlimited{"max.message.bytes", "2147483647"};
+    EXPECT_FALSE(world_.create(1, {.name = "t", .configs = {unlimited}}));
+    ASSERT_TRUE(world_.create(1, {"t"}));
+    const Status altered = world_.configure(1, "t", {{"max.message.bytes", "10000000"}});
+    ASSERT_FALSE(altered);
+    EXPECT_THAT(altered.error().message, ::testing::HasSubstr("ring_size_bytes"));
+    EXPECT_EQ(overrides(1), Overrides());
+
+    // A copy may set that value, and a request may repeat the value that a topic has.
+    EXPECT_TRUE(world_.configure(1, "t", {unlimited, {"walrus.accept.gaps", "true"}}));
+    EXPECT_TRUE(world_.configure(1, "t", {unlimited, {"retention.ms", "1000"}}));
+}
+
 TEST_F(RequestedConfigsTest, ADrainLowersNoFactorForGood) {
     world_.make(3);
     const auto operate = [&](member::OperationKind kind, cluster::NodeState state) {

@@ -10,6 +10,7 @@
 #include "walrus/broker/topics/topic_config_table.h"
 #include "walrus/cluster/metadata/leader_rotation.h"
 #include "walrus/cluster/metadata/metadata_size.h"
+#include "walrus/cluster/metadata/reassignment.h"
 #include "walrus/cluster/metadata/segment_list.h"
 #include "walrus/cluster/metadata/topics/partition_config.h"
 
@@ -48,6 +49,33 @@ Status check_rotation(const cluster::ClusterState& state, const cluster::TopicCo
     return Error{Errc::kInvalidArgument,
                  "config walrus.leader.rotation: this value requires cluster version 5; finish the "
                  "rolling upgrade"};
+}
+
+// Rejects a requested max.message.bytes that allows larger batches than this broker can store.  The
+// topic may keep its `current` value, because tools send all configs again when they change one.
+Status check_message_bytes(const Core& core, const std::vector<ConfigEntry>& entries,
+                           std::uint64_t current) {
+    const auto value_of = [&](std::string_view name) {
+        std::string value;
+        for (const ConfigEntry& entry : entries)
+            if (entry.name == name)
+                value =
+                    entry.is_default ? "" : canonical_config(*find_config_rule(name), entry).value;
+        return value;
+    };
+    const auto bytes =
+        static_cast<std::uint64_t>(config_number(value_of(kMessageBytesConfig)).value_or(0));
+    // A restore or a migration lifts the topic's limit in this way while it copies the records.
+    const bool is_copying = bytes == INT32_MAX && value_of(kGapsConfig) == "true";
+    if (bytes <= core.options.most_batch_bytes || bytes == core.options.max_batch_bytes ||
+        bytes == current || is_copying)
+        return {};
+    return Error{Errc::kInvalidArgument,
+                 fmt::format("config max.message.bytes: {} exceeds the {} bytes that the brokers' "
+                             "ring_size_bytes allows for one batch; lower the config, or raise "
+                             "ring_size_bytes and wal_file_bytes on all brokers to more than four "
+                             "times its value",
+                             bytes, core.options.most_batch_bytes)};
 }
 
 // A new topic must not start with the records of an earlier one.  Without a record, the topic would
@@ -106,6 +134,7 @@ Result<cluster::ConfigChange> plan_configs(const Core& core, const cluster::Topi
                                            const std::vector<ConfigEntry>& entries) {
     const auto config = core.configs.changed(first.config, entries);
     if (!config) return config.error();
+    WALRUS_RETURN_IF_ERROR(check_message_bytes(core, entries, first.config.max_message_bytes));
     WALRUS_RETURN_IF_ERROR(check_rotation(core.state(), *config));
     WALRUS_RETURN_IF_ERROR(check_remote_configs(core, &first.config, *config));
     if ((core.state().cluster_version() < cluster::kClusterVersion8 ||
@@ -167,6 +196,7 @@ Result<cluster::AddTopic> plan_creation(const Core& core, TopicSpec spec,
     if (!config) return config.error();
     if (state.cluster_version() >= cluster::kClusterVersion7)
         config->settings[cluster::kDefaultsSetting] = defaults;
+    WALRUS_RETURN_IF_ERROR(check_message_bytes(core, spec.configs, 0));
     WALRUS_RETURN_IF_ERROR(check_rotation(state, *config));
     WALRUS_RETURN_IF_ERROR(check_remote_configs(core, nullptr, *config));
     enable_default_timestamp_limit(*config);

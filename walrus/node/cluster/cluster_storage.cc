@@ -37,6 +37,8 @@ broker::ClusterBrokerOptions broker_options(const Config& config) {
     options.compaction_interval_ms =
         std::min(options.compaction_interval_ms, config.retention_check_interval_ms);
     options.most_batch_bytes = member::max_batch_bytes(config.ring_size_bytes);
+    // A ring that takes the largest request meets every max.message.bytes.
+    if (options.most_batch_bytes >= config.max_request_bytes) options.most_batch_bytes = UINT64_MAX;
     return options;
 }
 

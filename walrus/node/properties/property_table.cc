@@ -142,12 +142,6 @@ void translate_mapping(Translation& translation, const Mapping& mapping, const P
     if (target.find('.') == std::string_view::npos)
         return translation.set(mapping.target, value, property);
     translation.set("topic_defaults", fmt::format("{}={}", target, value), property);
-    if (target == "max.message.bytes" && leading_number(value) > Config().ring_size_bytes / 4 &&
-        !translation.has_native("ring_size_bytes"))
-        translation.warnings.push_back(fmt::format(
-            "{} allows {} bytes, but a batch is also limited to about 8 MiB; for larger batches, "
-            "set ring_size_bytes and wal_file_bytes to five times their size",
-            property.name, value));
 }
 
 }  // namespace

@@ -10,6 +10,7 @@
 
 #include "walrus/env/posix_env.h"
 #include "walrus/env/whole_file.h"
+#include "walrus/node/memory/ring_size.h"
 #include "walrus/node/properties/bitnami.h"
 #include "walrus/node/properties/membership.h"
 #include "walrus/node/properties/property_table.h"
@@ -140,26 +141,9 @@ std::string canonical_host_name() {
     return name;
 }
 
-}  // namespace
-
-Host this_host() {
-    // A reload runs on the main loop, so it must not wait for DNS again.
-    return {.name =
-                [] {
-                    static const std::string kOwnName = canonical_host_name();
-                    return kOwnName;
-                },
-            .read = read_config_text,
-            .list =
-                [](const std::string& directory) {
-                    const auto names =
-                        env::posix_env().list(directory).value_or(std::vector<std::string>());
-                    return std::set<std::string>(names.begin(), names.end());
-                }};
-}
-
-Result<CombinedSources> combine_sources(const Sources& sources, const Host& host,
-                                        std::vector<std::string>& warnings) {
+// Returns the settings of all sources, with Kafka's properties translated.
+Result<CombinedSources> read_sources(const Sources& sources, const Host& host,
+                                     std::vector<std::string>& warnings) {
     const auto file = read_either_format(sources.file, host);
     if (!file) return file.error();
     const std::vector<Given> last =
@@ -206,6 +190,34 @@ Result<CombinedSources> combine_sources(const Sources& sources, const Host& host
         return Error{Errc::kInvalidArgument,
                      fmt::format("{}", fmt::join(translation.problems, "\n"))};
     warnings.insert(warnings.end(), translation.warnings.begin(), translation.warnings.end());
+    return combined;
+}
+
+}  // namespace
+
+Host this_host() {
+    // A reload runs on the main loop, so it must not wait for DNS again.
+    return {.name =
+                [] {
+                    static const std::string kOwnName = canonical_host_name();
+                    return kOwnName;
+                },
+            .read = read_config_text,
+            .list =
+                [](const std::string& directory) {
+                    const auto names =
+                        env::posix_env().list(directory).value_or(std::vector<std::string>());
+                    return std::set<std::string>(names.begin(), names.end());
+                }};
+}
+
+Result<CombinedSources> combine_sources(const Sources& sources, const Host& host,
+                                        std::vector<std::string>& warnings) {
+    auto combined = read_sources(sources, host, warnings);
+    if (!combined) return combined;
+    const auto sizes = size_ring(combined->given);
+    if (!sizes) return sizes.error();
+    combined->given.insert(combined->given.end(), sizes->begin(), sizes->end());
     return combined;
 }
 

@@ -19,7 +19,8 @@ struct CombinedSources {
 
 Host this_host();
 
-// Reads the file and translates Kafka's properties.  An error has a line for each problem.
+// Reads the file, translates Kafka's properties, and adds the sizes of size_ring().  An error has a
+// line for each problem.
 //
 // Earlier releases ignored KAFKA_* variables, so a deployment may have stray ones, which could move
 // its data or shorten its retention.  They therefore apply only to a broker whose first start used

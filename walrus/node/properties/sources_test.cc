@@ -79,6 +79,22 @@ TEST_F(KafkaConfigTest, ListenersAreDerivedOnlyFromTheVariableOfApacheAndConflue
     EXPECT_THAT(shown("kafka_listeners"), HasSubstr("listeners has no listener named 'ssl'"));
 }
 
+TEST_F(KafkaConfigTest, TheRingGrowsForTheMessageLimitOrTheLimitIsRejected) {
+    write("message.max.bytes=5000000");
+    EXPECT_EQ(shown("ring_size_bytes"), std::to_string(Config().ring_size_bytes));
+    write("message.max.bytes=15728640");
+    EXPECT_EQ(shown("ring_size_bytes"), std::to_string(64 << 20));
+    write("message.max.bytes=2147483647");  // A request has at most 100 MiB.
+    EXPECT_EQ(shown("wal_file_bytes"), std::to_string(404 << 20));
+    for (const std::string line : {"walrus.ring.size.bytes=32MiB", "walrus.wal.file.bytes=64MiB",
+                                   "socket.request.max.bytes=200000000"}) {
+        write("message.max.bytes=200000000\n" + line);
+        EXPECT_THAT(shown("rack"), HasSubstr("server.properties:1: the topic default max.message"));
+    }
+    sources = {.flags = {{"topic_defaults", {"max.message.bytes=15728640"}, "--topic-default"}}};
+    EXPECT_EQ(shown("ring_size_bytes"), std::to_string(64 << 20));
+}
+
 TEST_F(KafkaConfigTest, TheFinestUnitOfRetentionWinsAndANegativeValueKeepsEverything) {
     write("log.retention.minutes=2\nlog.retention.hours=1");
     EXPECT_EQ(shown("topic_defaults"), R"({ "retention.ms" = "120000" })");

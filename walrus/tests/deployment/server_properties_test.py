@@ -6,18 +6,20 @@ import signal
 import ssl
 import subprocess
 import tempfile
+import time
 import unittest
 from pathlib import Path
 
 from lib.certificates import Authority
 from lib.kafka_wire import Wire
-from lib.one_and_three import SMALL, run_tests
+from lib.one_and_three import SMALL, TOLERATE_PAUSES, run_tests
 from lib.ports import free_port
+from lib.record_batches import batch_at
 from lib.waiting import until
 from listener_security_test import TOPIC_AUTHORIZATION_FAILED, authenticates
 
 PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule required"
-UNKNOWN_TOPIC, INVALID_REPLICATION_FACTOR = 3, 38
+UNKNOWN_TOPIC, INVALID_REPLICATION_FACTOR, INVALID_CONFIG = 3, 38, 40
 MANUAL = Path(__file__).resolve().parents[2] / "docs/kafka/configuration.md"
 
 
@@ -92,6 +94,35 @@ class ServerProperties(unittest.TestCase):
         jaas.write_text(jaas.read_text().replace("user_app", "user_other"))
         until("the reload", lambda: not authenticates(self.connect(self.first), "app"),
               interval_s=0.2)
+
+    def test_a_batch_of_message_max_bytes_is_replicated(self):
+        ports = {n: (free_port(), free_port()) for n in (1, 2, 3)}
+        voters = ",".join(f"{n}@127.0.0.1:{peer}" for n, (_, peer) in ports.items())
+        brokers = []
+        for n, (port, peer) in ports.items():
+            (self.files / f"{n}.properties").write_text(f"""
+                node.id={n}
+                controller.quorum.voters={voters}
+                listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{peer}
+                log.dirs={self.files}/{n}
+                message.max.bytes={15 << 20}
+                default.replication.factor=3
+                min.insync.replicas=3""")
+            brokers.append(self.enterContext(subprocess.Popen(
+                [os.environ["WALRUSD"], f"--config={self.files}/{n}.properties", TOLERATE_PAUSES,
+                 f"--log-file={self.files}/{n}.log"], stdout=subprocess.PIPE, text=True)))
+            self.addCleanup(brokers[-1].kill)
+        for broker in brokers:
+            self.assertIn("ready", broker.stdout.readline())
+        client = self.connect(ports[1][0])
+        until("the topic exists", lambda: client.create_topic("t")[0] == 0)
+        leader = self.enterContext(Wire(until("a leader", lambda: client.leader("t"))))
+        value = os.urandom((15 << 20) - 100)
+        batch = batch_at([time.time_ns() // 1_000_000], value)
+        until("the batch is stored", lambda: leader.produce("t", batch)[0] == 0)
+        self.assertTrue(value in leader.fetch("t", 0)[1])
+        self.assertEqual(client.create_topic("u", 1, {"max.message.bytes": str(20 << 20)})[0],
+                         INVALID_CONFIG)
 
     def is_served(self, port, authority, certificate=()):
         context = ssl.create_default_context(cafile=authority.file)

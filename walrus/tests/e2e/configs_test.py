@@ -33,7 +33,7 @@ KAFKAS = {
     "local.retention.ms": "-2",
     "max.compaction.lag.ms": "9223372036854775807",
     "max.decompressed.message.bytes": "2147483639",
-    "max.message.bytes": "10485760",
+    "max.message.bytes": "1000000",
     "message.timestamp.after.max.ms": "3600000",
     "message.timestamp.before.max.ms": "9223372036854775807",
     "message.timestamp.type": "LogAppendTime",

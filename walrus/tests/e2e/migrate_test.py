@@ -621,9 +621,10 @@ class DifferentBrokers(TwoClusters):
         self.start_target("--ring-size-bytes=1MiB", "--wal-file-bytes=1MiB")
         many = b"".join(record(i, 0, random.randbytes(50_000).hex().encode()) for i in range(7))
         self.fill(seal(gzip.compress(many), 7, 5, 5, codec=GZIP), batch(b"x" * 400_000),
-                  configs={"max.message.bytes": "900000"})
+                  configs={"max.message.bytes": "520100"})
         output = self.migrate(code=1)
-        self.assertIn("max.message.bytes=900000", output)
+        self.assertRegex(output, "max.message.bytes=520100 cannot be applied: .*ring_size_bytes")
+        output = self.migrate("--allow-incomplete", code=1)
         self.assertRegex(output, "offset 7: .* ring_size_bytes and wal_file_bytes to 2097152")
         self.fill(*[batch(b"y" * 520_000)] * 4)
         for _ in range(2):  # The second start recovers batches that fill half of a WAL file.

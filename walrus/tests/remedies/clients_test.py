@@ -44,9 +44,9 @@ class Records(SharedClusterCase):
     def test_a_large_batch_is_accepted_after_both_limits_are_raised(self):
         topic, batch = self.create_topic(), records(bytes(1_100_000))
         self.produce(topic, batch, MESSAGE_TOO_LARGE)
-        self.cli(f"topics alter {topic} -c max.message.bytes=2000000")
-        self.produce(topic, batch, MESSAGE_TOO_LARGE)
         self.cluster.roll(ring_size_bytes=8 << 20, wal_file_bytes=8 << 20)
+        self.produce(topic, batch, MESSAGE_TOO_LARGE)
+        self.cli(f"topics alter {topic} -c max.message.bytes=2000000")
         self.expect_record(topic, bytes(1_100_000), self.produce(topic, batch))
 
     def test_a_timestamp_is_accepted_in_milliseconds(self):

@@ -49,8 +49,8 @@ constexpr auto kDocumentedConfigs = std::to_array<DocumentedConfig>({
      "A segment of this age is sealed and compacted, whatever the dirty ratio."},
     {"max.decompressed.message.bytes", "Every batch may decompress to 64 MiB."},
     {"max.message.bytes",
-     "Maximum size of a record batch. A batch is also limited to about a quarter of the broker's "
-     "`ring_size_bytes`."},
+     "Maximum size of a record batch. A value above about a quarter of the broker's "
+     "`ring_size_bytes` is rejected."},
     {"message.timestamp.after.max.ms",
      "A record whose timestamp is further ahead of the broker's clock is rejected with "
      "INVALID_TIMESTAMP. Topics created by earlier releases have no limit unless one is set."},
