@@ -11,7 +11,7 @@ walrus_room(net
           tls/tls_context.cc tls/tls_stream.cc connection_memory.cc memory_budget.cc
           receive_memory.cc connection_group.cc io_loops.cc mailbox.cc loop_mesh.cc
           tls/system_certificates.cc tls/certificate_dates.cc tls/key_store.cc tls/store_files.cc
-          tls/openssl_objects.cc socket_address.cc
+          tls/openssl_objects.cc socket_address.cc tls/server_keys.cc
   DEPS    walrus::base
   PRIVATE_DEPS walrus::asio fmt::fmt OpenSSL::SSL
   TESTS   asio_loop_test.cc connection_handler_test.cc

@@ -23,10 +23,14 @@ constexpr std::size_t kSha1Bytes = SHA_DIGEST_LENGTH;
 constexpr std::string_view kJksMagic = "\xfe\xed\xfe\xed";
 constexpr std::string_view kJceksMagic = "\xce\xce\xce\xce";
 
+struct KeyEntry {
+    PrivateKeyPointer key = {};           // It is null if the key cannot be decrypted.
+    std::string_view encrypted_key = {};  // A JKS file has this instead of `key`.
+    std::vector<X509Pointer> chain = {};  // The key's certificate, followed by its issuers.
+};
+
 struct StoreEntries {
-    PrivateKeyPointer key;
-    std::string_view encrypted_key;  // A JKS file has this instead of `key`.
-    std::vector<X509Pointer> chain;  // The certificates of that key.
+    std::vector<KeyEntry> keys;
     std::vector<X509Pointer> trusted;
 };
 
@@ -167,9 +171,7 @@ Result<StoreEntries> read_jks(std::string_view content, const std::string& passw
         const bool is_key = reader.number(4) == kPrivateKeyEntry;
         reader.field(2);  // The alias.
         reader.take(8);   // The creation time.
-        const std::string_view key = is_key ? reader.field(4) : "";
-        const bool is_first_key = is_key && store.encrypted_key.empty();
-        if (is_first_key) store.encrypted_key = key;
+        if (is_key) store.keys.push_back({.encrypted_key = reader.field(4)});
         const std::size_t count = is_key ? reader.number(4) : 1;
         for (std::size_t i = 0; i < count; ++i) {
             if (names_types) reader.field(2);
@@ -180,10 +182,26 @@ Result<StoreEntries> read_jks(std::string_view content, const std::string& passw
                 return Error{Errc::kInvalidArgument, "it has an entry that cannot be read"};
             // Java also trusts the first certificate of a key.
             if (i == 0) store.trusted.emplace_back(X509_dup(certificate.get()));
-            if (is_first_key) store.chain.push_back(std::move(certificate));
+            if (is_key) store.keys.back().chain.push_back(std::move(certificate));
         }
     }
     return store;
+}
+
+// Calls `visit` for each entry of a PKCS #12 file.
+template <class Visit>
+void visit_bags(const PKCS12* file, const std::string& password, const Visit& visit) {
+    STACK_OF(PKCS7)* const safes = PKCS12_unpack_authsafes(file);
+    for (int i = 0; i < sk_PKCS7_num(safes); ++i) {
+        PKCS7* const safe = sk_PKCS7_value(safes, i);
+        STACK_OF(PKCS12_SAFEBAG)* const bags =
+            PKCS7_type_is_data(safe) ? PKCS12_unpack_p7data(safe)
+                                     : PKCS12_unpack_p7encdata(safe, password.c_str(), -1);
+        for (int j = 0; j < sk_PKCS12_SAFEBAG_num(bags); ++j)
+            visit(sk_PKCS12_SAFEBAG_value(bags, j));
+        sk_PKCS12_SAFEBAG_pop_free(bags, PKCS12_SAFEBAG_free);
+    }
+    sk_PKCS7_pop_free(safes, PKCS7_free);
 }
 
 // Returns the certificates that have the attribute with which keytool marks a trusted entry.
@@ -191,23 +209,50 @@ std::vector<X509Pointer> marked_certificates(const PKCS12* file, const std::stri
     const OpenSslPointer<ASN1_OBJECT, ASN1_OBJECT_free> mark(
         OBJ_txt2obj("2.16.840.1.113894.746875.1.1", 1));
     std::vector<X509Pointer> marked;
-    STACK_OF(PKCS7)* const safes = PKCS12_unpack_authsafes(file);
-    for (int i = 0; i < sk_PKCS7_num(safes); ++i) {
-        PKCS7* const safe = sk_PKCS7_value(safes, i);
-        STACK_OF(PKCS12_SAFEBAG)* const bags =
-            PKCS7_type_is_data(safe) ? PKCS12_unpack_p7data(safe)
-                                     : PKCS12_unpack_p7encdata(safe, password.c_str(), -1);
-        for (int j = 0; j < sk_PKCS12_SAFEBAG_num(bags); ++j) {
-            const PKCS12_SAFEBAG* const bag = sk_PKCS12_SAFEBAG_value(bags, j);
-            X509Pointer certificate(PKCS12_SAFEBAG_get1_cert(bag));
-            if (certificate != nullptr &&
-                X509at_get_attr_by_OBJ(PKCS12_SAFEBAG_get0_attrs(bag), mark.get(), -1) >= 0)
-                marked.push_back(std::move(certificate));
-        }
-        sk_PKCS12_SAFEBAG_pop_free(bags, PKCS12_SAFEBAG_free);
-    }
-    sk_PKCS7_pop_free(safes, PKCS7_free);
+    visit_bags(file, password, [&](const PKCS12_SAFEBAG* bag) {
+        X509Pointer certificate(PKCS12_SAFEBAG_get1_cert(bag));
+        if (certificate != nullptr &&
+            X509at_get_attr_by_OBJ(PKCS12_SAFEBAG_get0_attrs(bag), mark.get(), -1) >= 0)
+            marked.push_back(std::move(certificate));
+    });
     return marked;
+}
+
+// Returns the keys that PKCS12_parse() skips, which are all except the first.
+std::vector<KeyEntry> further_keys(const PKCS12* file, const std::string& password) {
+    std::vector<KeyEntry> keys;
+    visit_bags(file, password, [&](const PKCS12_SAFEBAG* bag) {
+        const int type = PKCS12_SAFEBAG_get_nid(bag);
+        if (type != NID_keyBag && type != NID_pkcs8ShroudedKeyBag) return;
+        const OpenSslPointer<PKCS8_PRIV_KEY_INFO, PKCS8_PRIV_KEY_INFO_free> decrypted(
+            type == NID_keyBag ? nullptr : PKCS12_decrypt_skey(bag, password.c_str(), -1));
+        const PKCS8_PRIV_KEY_INFO* const info =
+            type == NID_keyBag ? PKCS12_SAFEBAG_get0_p8inf(bag) : decrypted.get();
+        keys.push_back(
+            {.key = PrivateKeyPointer(info == nullptr ? nullptr : EVP_PKCS82PKEY(info))});
+    });
+    if (!keys.empty()) keys.erase(keys.begin());
+    return keys;
+}
+
+// Gives each key its certificate and the issuers of that certificate.  The certificates of a
+// PKCS #12 file have no order, and one key can have several entries with different certificates.
+void assign_chains(std::vector<KeyEntry>& keys, const std::vector<X509Pointer>& certificates) {
+    std::vector<const X509*> assigned;
+    for (KeyEntry& entry : keys) {
+        auto next = std::ranges::find_if(certificates, [&](const X509Pointer& each) {
+            return entry.key != nullptr && std::ranges::count(assigned, each.get()) == 0 &&
+                   X509_check_private_key(each.get(), entry.key.get()) == 1;
+        });
+        if (next != certificates.end()) assigned.push_back(next->get());
+        while (next != certificates.end() && entry.chain.size() < certificates.size()) {
+            X509* const last = entry.chain.emplace_back(X509_dup(next->get())).get();
+            next = std::ranges::find_if(certificates, [&](const X509Pointer& other) {
+                return X509_check_issued(other.get(), last) == X509_V_OK;
+            });
+            if (next != certificates.end() && X509_cmp(next->get(), last) == 0) break;
+        }
+    }
 }
 
 Result<StoreEntries> read_pkcs12(std::string_view content, const std::string& password,
@@ -229,25 +274,18 @@ Result<StoreEntries> read_pkcs12(std::string_view content, const std::string& pa
                      "the store's password is wrong, or OpenSSL lacks the store's cipher"};
     }
     StoreEntries store;
-    store.key.reset(key);
-    if (own != nullptr) {
-        store.chain.emplace_back(own);
-        store.trusted.emplace_back(X509_dup(own));
+    if (key != nullptr) {
+        store.keys = further_keys(file.get(), password);
+        store.keys.insert(store.keys.begin(), KeyEntry{.key = PrivateKeyPointer(key)});
     }
+    if (own != nullptr) store.trusted.emplace_back(own);
     while (sk_X509_num(others) > 0) store.trusted.emplace_back(sk_X509_shift(others));
     sk_X509_free(others);
-    // The certificates have no order, and may include some that do not belong to the key.
-    while (own != nullptr && store.chain.size() < store.trusted.size()) {
-        X509* last = store.chain.back().get();
-        const auto issuer = std::ranges::find_if(store.trusted, [&](const X509Pointer& other) {
-            return X509_check_issued(other.get(), last) == X509_V_OK;
-        });
-        if (issuer == store.trusted.end() || X509_cmp(issuer->get(), last) == 0) break;
-        store.chain.emplace_back(X509_dup(issuer->get()));
-    }
+    assign_chains(store.keys, store.trusted);
     if (trust == Pkcs12Trust::kAsJava) {
         store.trusted = marked_certificates(file.get(), password);
-        if (own != nullptr) store.trusted.emplace_back(X509_dup(own));
+        for (const KeyEntry& entry : store.keys)
+            if (!entry.chain.empty()) store.trusted.emplace_back(X509_dup(entry.chain[0].get()));
     }
     return store;
 }
@@ -285,8 +323,9 @@ Result<TrustedCertificates> trusted_certificates(std::string_view content,
                                std::ranges::all_of(store->trusted, is_root)};
 }
 
-Result<ClientIdentity> client_identity(std::string_view content, const std::string& store_password,
-                                       const std::string& key_password) {
+Result<std::vector<ClientIdentity>> key_identities(std::string_view content,
+                                                   const std::string& store_password,
+                                                   const std::string& key_password) {
     if (content.starts_with(kJceksMagic)) {
         return Error{Errc::kInvalidArgument,
                      "a JCEKS key store is not supported; convert it with 'keytool -importkeystore "
@@ -295,16 +334,25 @@ Result<ClientIdentity> client_identity(std::string_view content, const std::stri
     const LegacyCipherScope ciphers;
     auto store = read_store(content, store_password);
     if (!store) return store.error();
-    if (!store->encrypted_key.empty()) {
-        store->key = decrypt_jks_key(store->encrypted_key, key_password);
-        if (store->key == nullptr)
+    std::vector<ClientIdentity> identities;
+    for (KeyEntry& entry : store->keys) {
+        if (!entry.encrypted_key.empty())
+            entry.key = decrypt_jks_key(entry.encrypted_key, key_password);
+        if (entry.key == nullptr)
             return Error{Errc::kInvalidArgument, "ssl.key.password is missing or wrong"};
+        const auto write_key = [&](BIO* out) {
+            PEM_write_bio_PrivateKey(out, entry.key.get(), nullptr, nullptr, 0, nullptr, nullptr);
+        };
+        identities.push_back({written_text(write_key), certificates_pem(entry.chain)});
     }
-    if (store->key == nullptr) return ClientIdentity{};
-    const auto write_key = [&](BIO* out) {
-        PEM_write_bio_PrivateKey(out, store->key.get(), nullptr, nullptr, 0, nullptr, nullptr);
-    };
-    return ClientIdentity{written_text(write_key), certificates_pem(store->chain)};
+    return identities;
+}
+
+Result<ClientIdentity> client_identity(std::string_view content, const std::string& store_password,
+                                       const std::string& key_password) {
+    const auto identities = key_identities(content, store_password, key_password);
+    if (!identities) return identities.error();
+    return identities->empty() ? ClientIdentity() : identities->front();
 }
 
 }  // namespace walrus::net

@@ -3,6 +3,7 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "walrus/base/result.h"
 
@@ -32,8 +33,12 @@ struct ClientIdentity {
     std::string chain_pem;  // The client's certificate, followed by its issuers.
 };
 
-// Returns the first private key of a JKS or PKCS #12 file.  Only JKS uses `key_password`.  Fails
-// with kInvalidArgument.
+// Returns the private keys of a JKS or PKCS #12 file, in its order.  Only JKS uses `key_password`.
+// Fails with kInvalidArgument.
+Result<std::vector<ClientIdentity>> key_identities(std::string_view content,
+                                                   const std::string& store_password,
+                                                   const std::string& key_password);
+// Returns the first result of key_identities().
 Result<ClientIdentity> client_identity(std::string_view content, const std::string& store_password,
                                        const std::string& key_password);
 

@@ -1,14 +1,16 @@
 #include "walrus/net/tls/store_files.h"
 
-#include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <fstream>
 #include <system_error>
 
 #include "walrus/net/tls/key_store.h"
+#include "walrus/net/tls/server_keys.h"
 
 namespace walrus::net {
 namespace {
@@ -25,19 +27,49 @@ Result<std::string> read_store_file(const std::string& path) {
     return content;
 }
 
-Result<std::string> read_key_store(const std::string& path, const StorePasswords& passwords) {
+bool has_server_certificate(const std::string& pem) {
+    const std::vector<X509Pointer> chain = read_pem_certificates(pem);
+    return !chain.empty() && X509_check_purpose(chain[0].get(), X509_PURPOSE_SSL_SERVER, 0) == 1;
+}
+
+// Returns at least one PEM text, with a certificate chain and its key.  It leaves out the keys that
+// a server cannot present, unless the store has no others.
+Result<std::vector<std::string>> server_entries(std::string_view content,
+                                                const StorePasswords& passwords) {
+    if (store_format(content) == StoreFormat::kPem) return std::vector{std::string(content)};
+    const auto identities = key_identities(
+        content, passwords.key_store, passwords.key.empty() ? passwords.key_store : passwords.key);
+    if (!identities) return identities.error();
+    std::vector<std::string> entries;
+    for (const ClientIdentity& identity : *identities)
+        entries.push_back(identity.chain_pem + identity.key_pem);
+    if (std::ranges::any_of(entries, has_server_certificate))
+        std::erase_if(entries, [](const std::string& pem) { return !has_server_certificate(pem); });
+    else
+        entries.resize(1);
+    return entries;
+}
+
+Result<std::vector<std::string>> read_key_store(const std::string& path,
+                                                const StorePasswords& passwords) {
     const auto content = read_store_file(path);
-    return content ? key_store_pem(*content, passwords) : content;
+    if (!content) return content.error();
+    return server_entries(*content, passwords);
+}
+
+std::shared_ptr<EVP_PKEY> read_private_key(const std::string& pem, std::string password) {
+    const OpenSslPointer<BIO, BIO_free> input(
+        BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())));
+    return {PEM_read_bio_PrivateKey(input.get(), nullptr, nullptr, password.data()),
+            &EVP_PKEY_free};
 }
 
 }  // namespace
 
 Result<std::string> key_store_pem(std::string_view content, const StorePasswords& passwords) {
-    if (store_format(content) == StoreFormat::kPem) return std::string(content);
-    const auto identity = client_identity(
-        content, passwords.key_store, passwords.key.empty() ? passwords.key_store : passwords.key);
-    if (!identity) return identity.error();
-    return identity->chain_pem + identity->key_pem;
+    const auto entries = server_entries(content, passwords);
+    if (!entries) return entries.error();
+    return entries->front();
 }
 
 Result<std::vector<X509Pointer>> read_truststore(const std::string& path,
@@ -50,25 +82,20 @@ Result<std::vector<X509Pointer>> read_truststore(const std::string& path,
 }
 
 Status use_key_store(ssl_ctx_st* context, const TlsFiles& files) {
-    const auto chain_pem = read_key_store(files.certificate, *files.passwords);
-    if (!chain_pem) return chain_pem.error();
-    const auto key_pem =
-        files.key == files.certificate ? chain_pem : read_key_store(files.key, *files.passwords);
-    if (!key_pem) return key_pem.error();
-    const OpenSslPointer<BIO, BIO_free> input(
-        BIO_new_mem_buf(key_pem->data(), static_cast<int>(key_pem->size())));
-    std::string password = files.passwords->key;
-    const OpenSslPointer<EVP_PKEY, EVP_PKEY_free> key(
-        PEM_read_bio_PrivateKey(input.get(), nullptr, nullptr, password.data()));
-    const std::vector<X509Pointer> chain = read_pem_certificates(*chain_pem);
-    if (key == nullptr || chain.empty())
-        return Error{Errc::kInvalidArgument,
-                     "it lacks a certificate or a private key, or ssl.key.password is wrong"};
-    bool is_used = SSL_CTX_use_cert_and_key(context, chain[0].get(), key.get(), nullptr, 1) == 1;
-    for (std::size_t i = 1; i < chain.size(); ++i)
-        is_used = is_used && SSL_CTX_ctrl(context, SSL_CTRL_CHAIN_CERT, 1, chain[i].get()) == 1;
-    ERR_clear_error();
-    if (is_used) return {};
+    const auto chains = read_key_store(files.certificate, *files.passwords);
+    if (!chains) return chains.error();
+    const auto key_texts =
+        files.key == files.certificate ? chains : read_key_store(files.key, *files.passwords);
+    if (!key_texts) return key_texts.error();
+    std::vector<ServerKey> keys;
+    for (std::size_t i = 0; i < std::min(chains->size(), key_texts->size()); ++i) {
+        keys.push_back({read_private_key((*key_texts)[i], files.passwords->key),
+                        read_pem_certificates((*chains)[i])});
+        if (keys.back().key == nullptr || keys.back().chain.empty())
+            return Error{Errc::kInvalidArgument,
+                         "it lacks a certificate or a private key, or ssl.key.password is wrong"};
+    }
+    if (use_server_keys(context, std::move(keys))) return {};
     return Error{Errc::kInvalidArgument,
                  "its key does not match its certificate, or is too weak for OpenSSL"};
 }

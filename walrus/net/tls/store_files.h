@@ -8,13 +8,14 @@
 
 namespace walrus::net {
 
-// Returns the certificate chain and the key of a key store as PEM text.
+// Returns the first server key of a key store and its certificate chain as PEM text.
 Result<std::string> key_store_pem(std::string_view content, const StorePasswords& passwords);
 // Returns the trusted certificates of a truststore.
 Result<std::vector<X509Pointer>> read_truststore(const std::string& path,
                                                  const StorePasswords& passwords);
 
-// Makes `context` present the certificate of `files`, which must have passwords.
+// Makes `context` present the certificates of `files`, which must have passwords.  Of several keys,
+// it selects one as server_keys.h describes.
 Status use_key_store(ssl_ctx_st* context, const TlsFiles& files);
 // Makes `context` trust the certificates of a truststore, and name them to clients.
 Status use_truststore(ssl_ctx_st* context, const std::string& path,

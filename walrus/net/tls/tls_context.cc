@@ -15,6 +15,7 @@
 #include "walrus/base/assert.h"
 #include "walrus/base/log.h"
 #include "walrus/net/tls/distinguished_name.h"
+#include "walrus/net/tls/server_keys.h"
 #include "walrus/net/tls/store_files.h"
 #include "walrus/net/tls/tls_stream.h"
 
@@ -230,7 +231,7 @@ Status TlsContext::check_chain(const TlsFiles& files) const {
 
 std::int64_t TlsContext::expires_s() const {
     std::tm end{};
-    const X509* const own = SSL_CTX_get0_certificate(context_.get());
+    const X509* const own = first_expiring_certificate(context_.get());
     if (own == nullptr) return 0;
     return ASN1_TIME_to_tm(X509_get0_notAfter(own), &end) == 1 ? ::timegm(&end) : 0;
 }

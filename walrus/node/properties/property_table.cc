@@ -98,6 +98,7 @@ constexpr auto kUnsupportedProperties = std::to_array<Unsupported>({
     {"ssl.provider", "sunjsse", kNoPlugins},
     {"ssl.engine.factory.class", "org.apache.kafka.common.security.ssl.defaultsslenginefactory",
      kNoPlugins},
+    {"ssl.keymanager.algorithm", "pkix sunx509 newsunx509", kNoPlugins},
     {"ssl.trustmanager.algorithm", "pkix sunx509", kNoPlugins},
     {"ssl.keystore.type", "jks pkcs12 pem",
      "Walrus reads JKS, PKCS12 and PEM; convert the store with keytool"},

@@ -2,7 +2,9 @@
 
 import os
 import re
+import shutil
 import signal
+import socket
 import ssl
 import subprocess
 import tempfile
@@ -166,6 +168,36 @@ class ServerProperties(unittest.TestCase):
         self.assertEqual(wrong.returncode, 78)
         self.assertIn("password is wrong", wrong.stderr)
         self.assertNotIn("hidden", wrong.stdout + wrong.stderr)
+
+    @unittest.skipUnless(shutil.which("keytool"), "needs keytool")
+    def test_the_key_of_a_store_is_selected_by_the_requested_name(self):
+        authority = Authority(self.files / "ca")
+        for name in ("a.test", "b.test"):
+            certificate, key = authority.issue(name)
+            authority.openssl("pkcs12", "-export", "-in", certificate, "-inkey", key, "-name", name,
+                              "-passout", "pass:hidden", "-out", "one.p12")
+            for kind in ("JKS", "PKCS12"):
+                subprocess.run(["keytool", "-importkeystore", "-srckeystore", "one.p12",
+                                "-srcstorepass", "hidden", "-destkeystore", kind, "-deststoretype",
+                                kind, "-deststorepass", "hidden"], cwd=authority.directory,
+                               check=True, capture_output=True)
+        self.write("SSL", f"""
+            listener.name.first.ssl.keystore.location={authority.directory}/JKS
+            listener.name.second.ssl.keystore.location={authority.directory}/PKCS12
+            ssl.keystore.password=hidden""")
+        self.start()
+        context = ssl.create_default_context(cafile=authority.file)
+        context.check_hostname = False
+
+        def presented(port, name):
+            with context.wrap_socket(socket.create_connection(("127.0.0.1", port)),
+                                     server_hostname=name) as client:
+                return client.getpeercert()["subject"][0][0][1]
+
+        for port in (self.first, self.second):
+            for name in ("a.test", "b.test"):
+                self.assertEqual(presented(port, name), name)
+            self.assertEqual(presented(port, "other.test"), presented(port, None))
 
     def test_bitnamis_pem_files_give_mutual_tls(self):
         authority = Authority(self.files / "certs")
