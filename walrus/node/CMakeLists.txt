@@ -30,6 +30,7 @@ walrus_room(node
           admin/authentication_metrics.cc config/oauth_settings.cc
           config/share_settings.cc admin/backup_endpoints.cc
           cluster/space_check.cc config/file_watcher.cc config/listener_security.cc reloader.cc
+          config/accepted_acl_file.cc config/security_files.cc
           seeds/predecessor_removal.cc seeds/seeded_start.cc seeds/stored_identity.cc
           properties/bitnami.cc properties/endpoints.cc properties/jaas.cc properties/membership.cc
           properties/property_map.cc properties/property_table.cc properties/security.cc
@@ -43,7 +44,7 @@ walrus_room(node
   PRIVATE_DEPS fmt::fmt nlohmann_json::nlohmann_json tomlplusplus::tomlplusplus PkgConfig::zlib
   TESTS   admin/admin_access_test.cc config/config_test.cc disk_watch_test.cc log_output_test.cc
           ready_watch_test.cc config/reload_test.cc service_manager_test.cc
-          admin/listings_test.cc config/security_warnings_test.cc
+          admin/listings_test.cc config/security_warnings_test.cc config/security_files_test.cc
           admin/allowed_hosts_test.cc admin/exposition_test.cc admin/http_framer_test.cc
           cluster/upgrade/adoption_test.cc cluster/stop_check_test.cc
           memory/memory_limit_test.cc memory/memory_plan_test.cc admin/http_message_test.cc

@@ -35,6 +35,7 @@
 #include "walrus/node/config/ephemeral.h"
 #include "walrus/node/config/oauth_settings.h"
 #include "walrus/node/config/object_store_settings.h"
+#include "walrus/node/config/security_files.h"
 #include "walrus/node/config/security_warnings.h"
 #include "walrus/node/disk_facts.h"
 #include "walrus/node/exhausted_resources.h"
@@ -430,6 +431,7 @@ int Running::run() {
     if (!server) return fail(server.error());
     server_ = *std::move(server);
     if (server_ == nullptr) return kClean;
+    reloader_.on_started();
 
     const SignalThread signals([this](int signal) { on_signal(signal); });
     hold_signals(SIG_UNBLOCK, {SIGHUP, SIGINT, SIGTERM});
@@ -494,7 +496,8 @@ void Running::notify_reloading() {
 
 int check_config(const ResolvedConfig& config, const Arguments& arguments) {
     SystemPlatform platform;
-    const Status status = Server::check(config, platform);
+    Status status = check_peer_files(config.config);
+    if (status) status = Server::check(config, platform);
     if (!status) return complain(kBadConfig, status.error().message);
     const Result<std::string> bucket_warning =
         arguments.skips_object_store ? std::string() : check_object_store(config.config, platform);
@@ -543,6 +546,8 @@ int main_of(int argc, char** argv) {
     auto sink = make_log_sink(for_log, system_clock());
     if (!sink) return complain(kIo, sink.error().to_string());
     set_log_sink(*std::move(sink));
+    if (const Status checked = check_peer_files(resolved->config); !checked)
+        return fail(checked.error());
     if (const Status recorded = properties::record_use_of_variables(resolved->config); !recorded)
         return fail(recorded.error());
     if (resolved->config.imported.is_seed_registry) return serve_as_registry(resolved->config);

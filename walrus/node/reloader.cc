@@ -3,75 +3,51 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "walrus/base/clock.h"
-#include "walrus/net/tls/certificate_dates.h"
-#include "walrus/node/cluster/peer_options.h"
+#include "walrus/node/config/accepted_acl_file.h"
 #include "walrus/node/config/door_settings.h"
-#include "walrus/node/config/listener_security.h"
 #include "walrus/node/config/reload.h"
 #include "walrus/node/log_output.h"
 
 namespace walrus::node {
-namespace {
-
-std::vector<std::string> client_security_paths(const Config& config) {
-    std::vector<std::string> paths = {config.client_rules, config.admin_token_file,
-                                      config.imported.jaas_file};
-    const auto add = [&](const net::TlsFiles& files) {
-        paths.insert(paths.end(), {files.certificate, files.key, files.authority});
-    };
-    if (config.client_login != ClientUse::kOff) paths.push_back(config.client_users);
-    if (config.client_tls != ClientUse::kOff) add(config.client_tls_files);
-    for (const kafka::Listener& listener : valid_listeners(config)) add(listener.tls_files);
-    return paths;
-}
-
-std::vector<std::string> peer_certificate_paths(const Config& config) {
-    return {config.peer_tls_cert, config.peer_tls_key, config.peer_tls_ca};
-}
-
-// A stale Secret would otherwise replace a valid certificate on all brokers at once.
-Status check_certificate_dates(const Config& config, const std::string& path,
-                               const std::string& content) {
-    std::vector<net::TlsFiles> presented = {peer_tls_files(config), config.client_tls_files};
-    for (const kafka::Listener& listener : valid_listeners(config))
-        presented.push_back(listener.tls_files);
-    const auto files = std::ranges::find(presented, path, &net::TlsFiles::certificate);
-    if (files == presented.end()) return {};
-    const auto now_s = static_cast<std::int64_t>(system_clock().wall_ms() / 1000);
-    const std::string_view problem = net::validity_problem(content, now_s, files->passwords);
-    if (problem.empty()) return {};
-    return Error{Errc::kInvalidArgument, fmt::format("certificate {} {}", path, problem)};
-}
-
-}  // namespace
 
 Reloader::Reloader(ResolvedConfig& config, net::Loop& loop, const std::unique_ptr<Server>& server)
     : config_(config), server_(server) {
-    FileWatcher::Parts client = watcher_parts(loop, "client security files");
-    client.paths = [this] { return client_security_paths(config_.config); };
-    client.load = [this] { return server_->secure_clients(config_.config); };
-    client_files_ = std::make_unique<FileWatcher>(std::move(client));
-    FileWatcher::Parts peer = watcher_parts(loop, "peer certificates");
-    peer.paths = [this] { return peer_certificate_paths(config_.config); };
-    peer.load = [this] { return server_->renew_certificates(); };
-    peer_files_ = std::make_unique<FileWatcher>(std::move(peer));
+    for (const SecurityFileGroup& group : security_file_groups(config_.config)) {
+        const std::size_t index = watchers_.size();
+        FileWatcher::Parts parts{.loop = loop,
+                                 .interval_ms = config_.config.file_check_interval_ms};
+        parts.run_elsewhere = std::bind_front(&Reloader::run_in_background, this);
+        parts.paths = [this, index] { return group_at(index).paths; };
+        parts.load = [this, index] { return load(group_at(index)); };
+        parts.on_result = [this, name = group.name](const Status& status) {
+            if (status) log(LogLevel::kInfo, fmt::format("the current {} are now in effect", name));
+            remember_acl_file();
+            publish();
+        };
+        watchers_.push_back(std::make_unique<FileWatcher>(std::move(parts)));
+    }
 }
 
-FileWatcher::Parts Reloader::watcher_parts(net::Loop& loop, std::string_view files) {
-    FileWatcher::Parts parts{.loop = loop, .interval_ms = config_.config.file_check_interval_ms};
-    parts.run_elsewhere = [this](std::function<void()> work) {
-        if (!reader_) reader_.emplace(1);
-        reader_->run(std::move(work));
-    };
-    parts.check = std::bind_front(&check_certificate_dates, std::cref(config_.config));
-    parts.on_result = [this, files](const Status& status) {
-        if (status) log(LogLevel::kInfo, fmt::format("the current {} are now in effect", files));
-        publish();
-    };
-    return parts;
+Reloader::~Reloader() {
+    if (background_) background_->finish();
+}
+
+void Reloader::on_started() {
+    remember_acl_file();
+}
+
+SecurityFileGroup Reloader::group_at(std::size_t index) const {
+    return security_file_groups(config_.config).at(index);
+}
+
+Status Reloader::load(const SecurityFileGroup& group) {
+    if (group.is_for_clients()) return server_->secure_clients(config_.config);
+    WALRUS_RETURN_IF_ERROR(check_peer_files(config_.config));
+    return server_->renew_certificates();
 }
 
 void Reloader::on_sighup(const Result<ResolvedConfig>& read) {
@@ -84,7 +60,15 @@ void Reloader::on_sighup(const Result<ResolvedConfig>& read) {
         wanted.config.join = running.join;
         if (!wanted.has_fixed_id()) wanted.config.node_id = running.node_id;
     }
-    reload_client_security(wanted.config);
+    const Status secured = reload_client_security(wanted.config);
+    if (secured)
+        log(LogLevel::kInfo,
+            "SIGHUP: reloaded the client security settings and files; TLS changes apply to new "
+            "connections");
+    else
+        log(LogLevel::kError,
+            fmt::format("SIGHUP: reload failed, keeping the previous client security settings: {}",
+                        secured.error().message));
     const Reload found = reload(config_, wanted);
     auto sink = make_log_sink(found.config.config, system_clock());
     if (sink) {
@@ -105,46 +89,75 @@ void Reloader::on_sighup(const Result<ResolvedConfig>& read) {
     if (!found.need_restart.empty())
         log(LogLevel::kWarn,
             fmt::format("SIGHUP: changed settings that require a restart: {}", found.need_restart));
-    reload_peer_certificates();
+    settings_problem_ = secured ? "" : secured.error().message;
+    for (std::size_t index = 0; index < watchers_.size(); ++index) {
+        // One rejected file must not hold back the others.
+        if (!secured || !group_at(index).is_for_clients()) reload_group(index);
+        // The watcher withdraws its problem when the file has been corrected.
+        if (watchers_[index]->problem() == settings_problem_) settings_problem_.clear();
+    }
+    remember_acl_file();
     publish();
 }
 
-void Reloader::reload_client_security(Config& wanted) {
+Status Reloader::reload_client_security(Config& wanted) {
     Config next = config_.config;
     keep_door_settings(wanted, next);
-    const Status loaded = client_files_->reload_now(client_security_paths(next), [&]() -> Status {
-        // A properties file that was cut short is still valid.
-        if (!config_.config.super_users.empty() && next.super_users.empty() &&
-            next.client_rules.empty())
-            return Error{Errc::kInvalidArgument,
-                         "removing super_users or authorizer.class.name requires a restart"};
-        return server_->secure_clients(next);
-    });
-    if (loaded)
-        return log(LogLevel::kInfo,
-                   "SIGHUP: reloaded the client security settings and files; TLS changes apply to "
-                   "new connections");
     keep_door_settings(config_.config, wanted);
-    log(LogLevel::kError,
-        fmt::format("SIGHUP: reload failed, keeping the previous client security settings: {}",
-                    loaded.error().message));
+    // A properties file that was cut short is still valid.
+    if (!config_.config.super_users.empty() && next.super_users.empty() &&
+        next.client_rules.empty())
+        return Error{Errc::kInvalidArgument,
+                     "removing super_users or authorizer.class.name requires a restart"};
+    std::map<std::size_t, WatchedFiles> files;
+    const std::vector<SecurityFileGroup> groups = security_file_groups(next);
+    for (std::size_t index = 0; index < groups.size(); ++index)
+        if (groups[index].is_for_clients()) files[index] = read_watched_files(groups[index].paths);
+    WALRUS_RETURN_IF_ERROR(server_->secure_clients(next));
+    for (auto& [index, loaded] : files) watchers_.at(index)->set_loaded(std::move(loaded));
+    keep_door_settings(next, wanted);
+    return {};
 }
 
-void Reloader::reload_peer_certificates() {
-    if (config_.config.peer_tls_cert.empty()) return;
-    const Status loaded = peer_files_->reload_now(peer_certificate_paths(config_.config),
-                                                  [&] { return server_->renew_certificates(); });
-    if (!loaded)
+void Reloader::reload_group(std::size_t index) {
+    const SecurityFileGroup group = group_at(index);
+    if (group.paths.empty()) return;
+    if (const Status loaded = watchers_[index]->reload_now(); !loaded)
         return log(LogLevel::kError,
-                   fmt::format("SIGHUP: reload failed, keeping the previous peer certificates: {}",
+                   fmt::format("SIGHUP: reload failed, keeping the previous {}: {}", group.name,
                                loaded.error().message));
-    log(LogLevel::kInfo, "SIGHUP: reloaded the peer certificates; they apply to new connections");
+    log(LogLevel::kInfo, fmt::format("SIGHUP: reloaded the {}", group.name));
+}
+
+void Reloader::remember_acl_file() {
+    for (std::size_t index = 0; index < watchers_.size(); ++index) {
+        const WatchedFiles& loaded = watchers_[index]->loaded();
+        if (loaded.empty() || group_at(index).kind != SecurityFileGroup::Kind::kAcls) continue;
+        const WatchedFile& file = loaded.begin()->second;
+        if (file == remembered_acl_file_) return;
+        remembered_acl_file_ = file;
+        run_in_background([directory = config_.config.node_dir(), file] {
+            if (const Status stored = store_accepted_acl_file(directory, file); !stored)
+                log(LogLevel::kWarn,
+                    fmt::format("cannot store a copy of the ACL file, so this broker may not "
+                                "notice if the file is cut short: {}",
+                                stored.error().message));
+        });
+    }
 }
 
 void Reloader::publish() {
-    std::vector<std::string> problems = {client_files_->problem(), peer_files_->problem()};
+    std::vector<std::string> problems = {settings_problem_};
+    for (const auto& watcher : watchers_)
+        if (std::ranges::count(problems, watcher->problem()) == 0)
+            problems.push_back(watcher->problem());
     std::erase(problems, "");
     server_->show_config(config_, problems);
+}
+
+void Reloader::run_in_background(std::function<void()> work) {
+    if (!background_) background_.emplace(1);
+    background_->run(std::move(work));
 }
 
 }  // namespace walrus::node

@@ -3,8 +3,6 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <fstream>
-#include <sstream>
 #include <utility>
 
 #include "walrus/net/tls/distinguished_name.h"
@@ -65,8 +63,8 @@ std::optional<std::vector<std::string>> split_literally(std::string_view line) {
 }
 
 // Reads a line with every name taken character for character, or returns nothing if the line has
-// no such reading.  Earlier releases knew only this reading.  It stays in force, so that an upgrade
-// neither prevents a start nor changes the ACLs of a consumer group that is really named "a,b".
+// no such reading.  It applies in addition to the intended reading, because a consumer group can
+// really be named "a,b".
 std::optional<Rule> read_literally(std::string_view line) {
     auto words = split_literally(line).value_or(std::vector<std::string>());
     const bool is_super = words.size() == 2 && words[0] == "super";
@@ -274,58 +272,42 @@ Result<ParsedLine> read_as_intended(std::string_view text, bool joins_lists) {
     return parse_fields(*std::move(fields));
 }
 
-// Returns both readings of a line.  Fails if the line has neither.
-Result<ParsedLine> parse_line(std::string_view text) {
+// Returns both readings of a line, or why it has no intended reading.
+ParsedLine parse_line(std::string_view text) {
     Result<ParsedLine> line = read_as_intended(text, true);
     if (!line) {
         // The comma in "read, topic:a" ends a list instead of continuing it.
         if (auto other = read_as_intended(text, false)) line = std::move(other);
     }
+    if (!line) return {.rules = {}, .problems = {line.error().message}};
     std::optional<Rule> literal = read_literally(text);
-    if (!literal) return line;
-    if (!line) line = ParsedLine{.rules = {}, .problems = {line.error().message}};
+    if (!literal) return *std::move(line);
     const bool is_same = std::ranges::any_of(line->rules, [&](const Rule& rule) {
         return rule.who == literal->who && rule.name == literal->name && rule.host == literal->host;
     });
-    literal->is_listed = line->rules.empty();
+    literal->is_listed = false;
     if (!is_same) line->rules.push_back(*std::move(literal));
-    return line;
+    return *std::move(line);
 }
 
 }  // namespace
-
-Result<std::shared_ptr<const Rules>> Rules::load(const std::string& path) {
-    std::ifstream file(path, std::ios::binary);
-    std::ostringstream text;
-    // Copying an empty file would set the stream's fail bit.
-    if (file && file.peek() != std::ifstream::traits_type::eof()) text << file.rdbuf();
-    if (!file.is_open() || file.bad() || text.bad())
-        return invalid(fmt::format(
-            "cannot read the ACL file {}; check acl_file (client_rules) and the file's permissions",
-            path));
-    return parse(path, text.str());
-}
 
 Result<std::shared_ptr<const Rules>> Rules::parse(const std::string& path, std::string_view text) {
     if (text.starts_with("\xFF\xFE") || text.starts_with("\xFE\xFF"))
         return invalid(fmt::format("ACL file {} is encoded as UTF-16; save it as UTF-8", path));
     if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
     const auto rules = std::make_shared<Rules>();
-    bool is_malformed = false;
+    std::vector<std::string> problems;
     for (std::size_t number = 1; !text.empty(); ++number) {
         const std::string_view line = text.substr(0, text.find_first_of("\r\n"));
         text.remove_prefix(line.size());
         text.remove_prefix(text.starts_with("\r\n") ? 2 : std::min<std::size_t>(text.size(), 1));
-        Result<ParsedLine> parsed = parse_line(line);
-        if (!parsed) {
-            is_malformed = true;
-            parsed = ParsedLine{.rules = {}, .problems = {parsed.error().message}};
-        }
-        for (const std::string& problem : parsed->problems)
-            rules->problems_.push_back(fmt::format("ACL file {}:{}: {}", path, number, problem));
-        rules->rules_.insert(rules->rules_.end(), parsed->rules.begin(), parsed->rules.end());
+        const ParsedLine parsed = parse_line(line);
+        for (const std::string& problem : parsed.problems)
+            problems.push_back(fmt::format("ACL file {}:{}: {}", path, number, problem));
+        rules->rules_.insert(rules->rules_.end(), parsed.rules.begin(), parsed.rules.end());
     }
-    if (is_malformed) return invalid(fmt::format("{}", fmt::join(rules->problems_, "\n")));
+    if (!problems.empty()) return invalid(fmt::format("{}", fmt::join(problems, "\n")));
     return std::shared_ptr<const Rules>(rules);
 }
 

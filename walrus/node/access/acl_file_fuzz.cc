@@ -1,6 +1,6 @@
 // Parses any bytes as an ACL file and applies the result to a client.
 //
-// An accepted file must report every ACL that can never match.
+// An accepted file must have no ACL that can never match.
 #include <cstdint>
 #include <cstdlib>
 #include <string_view>
@@ -15,8 +15,7 @@ void run(std::string_view text) {
     const auto rules = Rules::parse("acls.txt", text);
     if (!rules) return;
     for (const Rule& rule : (*rules)->all())
-        if (rule.is_listed && (*rules)->problems().empty() && !rule.why_ineffective().empty())
-            std::abort();
+        if (rule.is_listed && !rule.why_ineffective().empty()) std::abort();
     if ((*rules)->all().empty()) return;
     testing::ManualLoop loop;
     Guard guard(loop);

@@ -82,6 +82,12 @@ bool has_wildcard(std::string principal) {
     return principal != "*" && principal.find('*') != std::string::npos;
 }
 
+// Returns true for a list such as "User:a, User:b", which would be the name of one principal.
+bool is_comma_separated(std::string principals) {
+    std::erase(principals, ' ');
+    return principals.find(",User:") != std::string::npos;
+}
+
 }  // namespace
 
 std::string_view operation_name(Operation operation) {
@@ -149,7 +155,8 @@ Result<std::shared_ptr<const Rules>> Rules::with_settings(const std::string& sup
         entry.erase(entry.find_last_not_of(" \t\r\n") + 1);
         if (entry.empty()) continue;
         // In Kafka, User:* is not a wildcard here.
-        if (!entry.starts_with(kUserType) || entry == kUserType || entry == "User:*")
+        if (!entry.starts_with(kUserType) || entry == kUserType || entry == "User:*" ||
+            is_comma_separated(entry))
             return Error{Errc::kInvalidArgument,
                          fmt::format("super_users (super.users): '{}' must be User:NAME; separate "
                                      "several with semicolons",

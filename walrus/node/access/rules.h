@@ -81,16 +81,12 @@ struct Rule {
 // Does not change: another file makes another one.
 class Rules {
 public:
-    // Fails with kInvalidArgument if the file cannot be read or has malformed lines.  The message
-    // names each line.  A well-formed ACL that can never match is reported by problems() instead.
-    static Result<std::shared_ptr<const Rules>> load(const std::string& path);
-    // The same of its text; `path` stands in the message.
+    // Parses the text of an ACL file.  Fails with kInvalidArgument if a line is malformed or has an
+    // ACL that can never match.  The message names `path` and each such line.
     static Result<std::shared_ptr<const Rules>> parse(const std::string& path,
                                                       std::string_view text);
 
     const std::vector<Rule>& all() const { return rules_; }
-    // Returns a message with file and line for each ACL that can never match as intended.
-    const std::vector<std::string>& problems() const { return problems_; }
     bool allows_without_acl() const { return allows_without_acl_; }
     // Returns these ACLs with Kafka's super.users and allow.everyone.if.no.acl.found.  Fails with
     // kInvalidArgument if a super user is not of the form User:NAME.
@@ -102,7 +98,6 @@ public:
 private:
     bool allows_without_acl_ = false;
     std::vector<Rule> rules_;
-    std::vector<std::string> problems_;
 };
 
 }  // namespace walrus::node

@@ -91,10 +91,11 @@ TEST(RulesTest, EachLineThatIsNoneIsNamed) {
     EXPECT_THAT(told, ::testing::Not(HasSubstr("rules.txt:1:")));
 }
 
-TEST(RulesTest, AFileThatIsNotThereIsAnError) {
-    const auto rules = Rules::load("no such file");
-    ASSERT_FALSE(rules);
-    EXPECT_THAT(rules.error().message, HasSubstr("cannot read the ACL file"));
+TEST(RulesTest, SuperUsersThatAreSeparatedByCommasAreRejected) {
+    const Rules none;
+    EXPECT_TRUE(none.with_settings("User:CN=a,O=b;User:c", false));
+    for (const char* list : {"User:a,User:b", "User:a;User:b, User:c"})
+        EXPECT_FALSE(none.with_settings(list, false)) << list;
 }
 
 }  // namespace

@@ -138,6 +138,35 @@ void check_client_login(const Config& config, std::vector<std::string>& problems
         problems.push_back(listeners.error().message);
 }
 
+// Rejects security settings that another setting switches off.  Their author expects a protection
+// that the broker would not give.
+void check_settings_take_effect(const Config& config, std::vector<std::string>& problems) {
+    if (!config.client_users.empty() && config.client_login == ClientUse::kOff)
+        problems.emplace_back(
+            "users_file (client_users): has no effect while client_authentication (client_login) "
+            "is off; set that to required, or remove users_file");
+    const bool has_tls = config.client_tls != ClientUse::kOff;
+    const net::TlsFiles& files = config.client_tls_files;
+    if (!has_tls && !(files.certificate.empty() && files.key.empty()))
+        problems.emplace_back(
+            "client_tls_cert, client_tls_key: have no effect while client_tls is off; set that to "
+            "required, or remove both settings");
+    const auto listeners = configured_listeners(config);
+    if (!listeners || std::ranges::any_of(*listeners, &kafka::Listener::asks_for_certificates))
+        return;
+    const bool asks_for_certificates = config.client_tls_auth != net::ClientProof::kNone;
+    if (asks_for_certificates && !has_tls)
+        problems.emplace_back(
+            "client_tls_ca, client_tls_auth: have no effect while client_tls is off; set that to "
+            "required, or remove both settings");
+    const std::string& mapping = config.ssl_principal_mapping_rules;
+    if (!mapping.empty() && mapping != "DEFAULT" && !asks_for_certificates)
+        problems.emplace_back(
+            "ssl_principal_mapping_rules (ssl.principal.mapping.rules): has no effect, because no "
+            "listener asks for client certificates; set client_tls_ca (Kafka: ssl.client.auth), "
+            "or remove the rules");
+}
+
 struct DoorSetting {
     std::string_view name;
     std::string_view host;
@@ -200,6 +229,7 @@ std::vector<std::string> problems_of(const Config& config) {
     check_peer_tls(config, problems);
     check_client_tls(config, problems);
     check_client_login(config, problems);
+    check_settings_take_effect(config, problems);
     if (config.rack.size() > 255 || printable(config.rack) != config.rack ||
         config.rack.starts_with(' ') || config.rack.ends_with(' '))
         problems.emplace_back(

@@ -1,25 +1,54 @@
 #include "walrus/node/config/door_settings.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
-#include <fstream>
 #include <utility>
 
-#include "walrus/base/log.h"
+#include "walrus/node/config/accepted_acl_file.h"
 #include "walrus/node/config/listener_security.h"
+#include "walrus/node/config/security_files.h"
 #include "walrus/node/properties/jaas.h"
 
 namespace walrus::node {
 
 Result<net::ServerTls> load_client_tls(const Config& config) {
     if (config.client_tls == ClientUse::kOff) return net::ServerTls{};
+    WALRUS_RETURN_IF_ERROR(check_tls_files("client TLS", config.client_tls_files));
     auto context = net::TlsContext::load("client TLS", net::TlsRole::kServer,
                                          config.client_tls_files, config.client_tls_auth);
     if (!context) return context.error();
     return net::ServerTls{.context = *std::move(context),
                           .is_required = config.client_tls == ClientUse::kRequired};
+}
+
+Status load_password_users(const Config& config, Random& random, kafka::Admission& admission) {
+    if (config.client_users.empty()) {
+        if (const auto& passwords = config.imported.users)
+            admission.users = kafka::Users::from_passwords(*passwords, random);
+        return {};
+    }
+    const Result<WatchedFile> file = read_security_file("users_file", config.client_users);
+    if (!file) return file.error();
+    auto users = kafka::Users::parse(config.client_users, file->content, random);
+    if (!users) return users.error();
+    admission.users = *std::move(users);
+    return {};
+}
+
+Status load_jaas_users(const Config& config, Random& random, kafka::Admission& admission) {
+    for (const std::string& listener : config.imported.jaas_listeners) {
+        const Result<WatchedFile> file = read_security_file("JAAS file", config.imported.jaas_file);
+        if (!file) return file.error();
+        const auto passwords = properties::jaas_users(file->content, listener);
+        if (!passwords || file->content.find("${") != std::string::npos)
+            return Error{Errc::kInvalidArgument,
+                         fmt::format("JAAS file {} must have a complete PlainLoginModule for the "
+                                     "listener '{}', and no Java system properties",
+                                     config.imported.jaas_file, listener)};
+        admission.plain_users[listener] = kafka::Users::from_passwords(*passwords, random);
+    }
+    return {};
 }
 
 Result<kafka::Admission> load_admission(const Config& config, const oauth::TokenVerifier& tokens,
@@ -30,39 +59,24 @@ Result<kafka::Admission> load_admission(const Config& config, const oauth::Token
                                .takes_plaintext_tokens = config.oauth.allows_plaintext,
                                .max_session_ms = config.connections_max_reauth_ms};
     if (!config.has_password_users()) return admission;
-    auto users = config.client_users.empty()
-                     ? kafka::Users::from_passwords(*config.imported.users, random)
-                     : kafka::Users::load(config.client_users, random);
-    if (!users) return users.error();
+    WALRUS_RETURN_IF_ERROR(load_password_users(config, random, admission));
     for (const auto& [listener, passwords] : config.imported.plain_users)
         admission.plain_users[listener] = kafka::Users::from_passwords(passwords, random);
-    for (const std::string& listener : config.imported.jaas_listeners) {
-        const Result<std::string> text = read_config_text(config.imported.jaas_file);
-        if (!text) return text.error();
-        const auto passwords = properties::jaas_users(*text, listener);
-        if (!passwords || text->find("${") != std::string::npos)
-            return Error{Errc::kInvalidArgument,
-                         fmt::format("JAAS file {} must have a complete PlainLoginModule for the "
-                                     "listener '{}', and no Java system properties",
-                                     config.imported.jaas_file, listener)};
-        admission.plain_users[listener] = kafka::Users::from_passwords(*passwords, random);
-    }
-    admission.users = *std::move(users);
+    WALRUS_RETURN_IF_ERROR(load_jaas_users(config, random, admission));
     return admission;
 }
 
-Result<std::shared_ptr<const Rules>> load_rules(const Config& config, IneffectiveAcls policy) {
+Result<std::shared_ptr<const Rules>> load_rules(const Config& config, IneffectiveAcls) {
     if (!config.has_authorization()) return std::shared_ptr<const Rules>();
-    auto rules =
-        config.client_rules.empty() ? Rules::parse("", "") : Rules::load(config.client_rules);
-    if (rules)
-        rules = (*rules)->with_settings(config.super_users, config.allow_everyone_if_no_acl_found);
-    if (!rules || (*rules)->problems().empty()) return rules;
-    const std::vector<std::string>& problems = (*rules)->problems();
-    if (policy == IneffectiveAcls::kReject)
-        return Error{Errc::kInvalidArgument, fmt::format("{}", fmt::join(problems, "\n"))};
-    for (const std::string& problem : problems) log(LogLevel::kError, problem);
-    return rules;
+    Result<WatchedFile> file = WatchedFile();
+    if (!config.client_rules.empty()) {
+        file = read_security_file("acl_file", config.client_rules);
+        if (!file) return file.error();
+        WALRUS_RETURN_IF_ERROR(check_acl_file_is_whole(config, *file));
+    }
+    const auto rules = Rules::parse(config.client_rules, file->content);
+    if (!rules) return rules.error();
+    return (*rules)->with_settings(config.super_users, config.allow_everyone_if_no_acl_found);
 }
 
 bool knows_clients(const Config& config) {
@@ -70,6 +84,21 @@ bool knows_clients(const Config& config) {
            (config.client_tls != ClientUse::kOff &&
             config.client_tls_auth != net::ClientProof::kNone) ||
            std::ranges::any_of(valid_listeners(config), &kafka::Listener::asks_for_certificates);
+}
+
+Result<std::string> load_admin_token(const Config& config) {
+    constexpr std::size_t kMinTokenLength = 16;
+    const std::string& path = config.admin_token_file;
+    if (path.empty() || !config.admin_port) return std::string();
+    const Result<WatchedFile> file = read_security_file("admin_token_file", path);
+    if (!file) return file.error();
+    std::string token = file->content.substr(0, file->content.find_first_of("\r\n"));
+    token.erase(token.find_last_not_of(' ') + 1);
+    if (token.size() >= kMinTokenLength) return token;
+    return Error{Errc::kInvalidArgument,
+                 fmt::format("admin_token_file: the first line of {} must be a token of at least "
+                             "{} characters, but has {}; create one with `openssl rand -hex 32`",
+                             path, kMinTokenLength, token.size())};
 }
 
 Result<AdminAccess> load_admin_access(const Config& config, const net::ServerTls& tls) {
@@ -80,17 +109,10 @@ Result<AdminAccess> load_admin_access(const Config& config, const net::ServerTls
     auto mapper = PrincipalMapper::parse(config.ssl_principal_mapping_rules);
     if (!mapper) return mapper.error();
     access.mapper = *std::move(mapper);
-    const std::string& path = config.admin_token_file;
-    if (path.empty()) return access;
-    std::ifstream file(path);
-    std::string& token = access.token;
-    std::getline(file, token);
-    while (!token.empty() && (token.back() == '\r' || token.back() == ' ')) token.pop_back();
-    if (!token.empty()) return access;
-    return Error{Errc::kInvalidArgument,
-                 fmt::format("admin_token_file: {}: {}", path,
-                             file.is_open() ? "the first line must be the token, but it is empty"
-                                            : "cannot be read")};
+    auto token = load_admin_token(config);
+    if (!token) return token.error();
+    access.token = *std::move(token);
+    return access;
 }
 
 void keep_door_settings(const Config& from, Config& to) {

@@ -15,23 +15,31 @@ namespace walrus::node {
 // kInvalidArgument: a file cannot be used.
 Result<net::ServerTls> load_client_tls(const Config& config);
 
+// These set the users of users_file, and those of the JAAS file, in `admission`.  They fail with
+// kInvalidArgument if the file cannot be used, and the caller must then discard `admission`.
+Status load_password_users(const Config& config, Random& random, kafka::Admission& admission);
+Status load_jaas_users(const Config& config, Random& random, kafka::Admission& admission);
+
 // Returns how clients authenticate.  The result refers to `tokens` if OAUTHBEARER is on.
-// kInvalidArgument: as Users::load().
+// Fails as the two functions above do.
 Result<kafka::Admission> load_admission(const Config& config, const oauth::TokenVerifier& tokens,
                                         Random& random);
 
-// What to do about an ACL that can never match.  A start only logs it, because earlier releases
-// accepted such files and an upgrade must not stop a broker.
-enum class IneffectiveAcls : std::uint8_t { kReject, kLog };
+enum class IneffectiveAcls : std::uint8_t { kReject, kLog };  // Both reject.
 
-// Loads the ACL file.  Returns null if none is configured, which allows every request.  Fails with
-// kInvalidArgument as Rules::load() does, or because of `policy`.
-Result<std::shared_ptr<const Rules>> load_rules(const Config& config, IneffectiveAcls policy);
+// Loads the ACL file.  Returns null if authorization is off, which allows every request.  Fails
+// with kInvalidArgument if the file cannot be used or was cut short, or as Rules::parse() does.
+Result<std::shared_ptr<const Rules>> load_rules(const Config& config,
+                                                IneffectiveAcls = IneffectiveAcls::kReject);
 
 // Clients can prove who they are.
 bool knows_clients(const Config& config);
 
-// kInvalidArgument: admin_token_file cannot be read, or its first line is empty.
+// Returns the first line of admin_token_file, or "" if the admin listener has no token.  Fails with
+// kInvalidArgument if the file cannot be used, or if the token is short enough to be guessed.
+Result<std::string> load_admin_token(const Config& config);
+
+// Returns who may use the admin listener.  Fails as load_admin_token() does.
 Result<AdminAccess> load_admin_access(const Config& config, const net::ServerTls& tls);
 
 // `to` has the settings of `from`, for all of them.

@@ -30,6 +30,19 @@ bool is_open_for_writing(int descriptor) {
     return false;
 }
 
+// A new file can reuse the inode number of a deleted one, so the identity has the time of creation
+// too.  It has no device number, which can change with a reboot.
+std::string identity_of(int descriptor) {
+    struct statx status {};
+    if (::statx(descriptor, "", AT_EMPTY_PATH, STATX_INO | STATX_BTIME, &status) != 0) return "";
+    if ((status.stx_mask & STATX_BTIME) == 0) status.stx_btime = {};
+    return fmt::format("inode {} created {}.{:09}", std::uint64_t{status.stx_ino},
+                       std::int64_t{status.stx_btime.tv_sec},
+                       std::uint32_t{status.stx_btime.tv_nsec});
+}
+
+}  // namespace
+
 WatchedFile read_watched_file(const std::string& path) {
     const auto unreadable = [] {
         return "cannot be read: " + std::generic_category().message(errno);
@@ -40,7 +53,7 @@ WatchedFile read_watched_file(const std::string& path) {
     if (!S_ISREG(status.st_mode)) return {.problem = "is not a regular file"};
     const int descriptor = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (descriptor < 0) return {.problem = unreadable()};
-    WatchedFile file;
+    WatchedFile file{.identity = identity_of(descriptor)};
     if (is_open_for_writing(descriptor)) file.problem = "is still open for writing";
     std::array<char, 16 << 10> buffer{};
     ssize_t size = 0;
@@ -50,18 +63,6 @@ WatchedFile read_watched_file(const std::string& path) {
     ::close(descriptor);
     return file;
 }
-
-// A part of an ACL file or of a token can be valid, and can allow more than the whole.
-bool looks_truncated(const std::string& content, const std::string& former) {
-    const bool is_key_store =
-        content.find('\0') != std::string::npos && former.find('\0') != std::string::npos;
-    if (content.ends_with('\n') || is_key_store) return false;
-    const bool is_another_token =
-        former.find('\n') == content.size() && former.size() == content.size() + 1;
-    return !is_another_token && (former.ends_with('\n') || former.starts_with(content));
-}
-
-}  // namespace
 
 WatchedFiles read_watched_files(const std::vector<std::string>& paths) {
     WatchedFiles files;
@@ -80,14 +81,20 @@ FileWatcher::~FileWatcher() {
     parts_.loop.cancel(timer_);
 }
 
-Status FileWatcher::reload_now(const std::vector<std::string>& paths,
-                               const std::function<Status()>& load) {
-    WatchedFiles files = read_watched_files(paths);
-    Status status = load();
-    if (status) loaded_ = std::move(files);
-    problem_ = status ? "" : status.error().message;
-    previous_.clear();
+Status FileWatcher::reload_now() {
+    WatchedFiles files = read_watched_files(parts_.paths());
+    Status status = parts_.load();
+    if (status)
+        set_loaded(std::move(files));
+    else
+        problem_ = status.error().message;
     return status;
+}
+
+void FileWatcher::set_loaded(WatchedFiles files) {
+    loaded_ = std::move(files);
+    previous_.clear();
+    problem_.clear();
 }
 
 void FileWatcher::poll_later() {
@@ -105,30 +112,13 @@ void FileWatcher::poll_later() {
     });
 }
 
-Status FileWatcher::check(const WatchedFiles& files) const {
-    for (const auto& [path, file] : files) {
-        if (!file.problem.empty())
-            return Error{Errc::kInvalidArgument, fmt::format("{} {}", path, file.problem)};
-        const auto before = loaded_.find(path);
-        if (before == loaded_.end() || before->second.content == file.content) continue;
-        if (looks_truncated(file.content, before->second.content))
-            return Error{Errc::kInvalidArgument,
-                         fmt::format("{} looks truncated; if it is complete, end it with a line "
-                                     "break, or send SIGHUP",
-                                     path)};
-        if (parts_.check) WALRUS_RETURN_IF_ERROR(parts_.check(path, file.content));
-    }
-    return {};
-}
-
 void FileWatcher::compare(WatchedFiles files) {
     if (files != previous_) {
         previous_ = std::move(files);
         return;
     }
     if (files == loaded_ && problem_.empty()) return;
-    Status status = files == loaded_ ? Status() : check(files);
-    if (status && files != loaded_) status = parts_.load();
+    const Status status = files == loaded_ ? Status() : parts_.load();
     if (status) loaded_ = std::move(files);
     const std::string problem = status ? "" : status.error().message;
     if (std::exchange(problem_, problem) != problem || status) parts_.on_result(status);

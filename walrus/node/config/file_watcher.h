@@ -17,13 +17,17 @@ namespace walrus::node {
 
 struct WatchedFile {
     std::string content = {};
+    // One line of text that changes when the file is replaced, but not when it is written in place.
+    std::string identity = {};
     std::string problem = {};  // Why the file must not be loaded now, or "".
 
     bool operator==(const WatchedFile&) const = default;
 };
 using WatchedFiles = std::map<std::string, WatchedFile>;  // By path.
 
-// Reads the files, and skips empty paths.  It may block on the file system.
+// Reads a file.  It may block on the file system.
+WatchedFile read_watched_file(const std::string& path);
+// Reads the files, and skips empty paths.
 WatchedFiles read_watched_files(const std::vector<std::string>& paths);
 
 // Used on the loop.
@@ -34,10 +38,9 @@ public:
         std::uint64_t interval_ms = 0;  // With 0, only reload_now() loads the files.
         std::function<void(std::function<void()>)> run_elsewhere = {};
         std::function<std::vector<std::string>()> paths = {};
-        // Can keep an automatic reload from loading a changed file.  It may be null.
-        std::function<Status(const std::string& path, const std::string& content)> check = {};
+        // Validates the files and puts them into effect.  After an error, nothing has changed.
         std::function<Status()> load = {};
-        // Gets the result of each automatic reload, including those that were not attempted.
+        // Gets the result of each automatic reload.  An error that repeats is reported once.
         std::function<void(const Status&)> on_result = {};
     };
 
@@ -47,16 +50,17 @@ public:
     FileWatcher(const FileWatcher&) = delete;
     FileWatcher& operator=(const FileWatcher&) = delete;
 
-    // Runs `load` for an operator, who vouches that the files at `paths` are complete.
-    Status reload_now(const std::vector<std::string>& paths, const std::function<Status()>& load);
+    // Loads the files immediately, even if they have not changed.
+    Status reload_now();
+    // Records that the caller has loaded the files.  `files` must have been read before that.
+    void set_loaded(WatchedFiles files);
+    const WatchedFiles& loaded() const { return loaded_; }
     // Returns why the last reload failed, or "".
     const std::string& problem() const { return problem_; }
 
 private:
     // Reads the files on another thread after the interval, and then calls compare().
     void poll_later();
-    // Fails if one of the files must not be loaded without an operator.
-    Status check(const WatchedFiles& files) const;
     // Loads files that have changed, and are the same as one interval ago.
     void compare(WatchedFiles files);
 

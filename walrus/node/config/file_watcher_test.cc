@@ -6,6 +6,7 @@
 #include <fstream>
 
 #include "walrus/node/config/ephemeral.h"
+#include "walrus/node/config/security_files.h"
 #include "walrus/testing/manual_loop.h"
 
 namespace walrus::node {
@@ -22,7 +23,9 @@ protected:
     }
 
     Status load() {
-        const std::string text = read_watched_files({path_}).at(path_).content;
+        const Result<WatchedFile> file = read_security_file("acl_file", path_);
+        if (!file) return file.error();
+        const std::string& text = file->content;
         if (text == "broken\n") return Error{Errc::kInvalidArgument, "it is broken"};
         loads_.push_back(text);
         return {};
@@ -68,20 +71,17 @@ TEST_F(FileWatcherTest, ASwappedLinkIsFollowed) {
     EXPECT_EQ(loads_, (Loads{"1\n", "2\n"}));
 }
 
-TEST_F(FileWatcherTest, ABrokenOrTruncatedFileIsReportedOnceUntilItIsRestored) {
-    for (const char* const text : {"broken\n", "", "allow\nde", "another hal"}) {
-        results_ = 0;
-        write("acls", text);
-        poll(5);
-        EXPECT_NE(watcher_.problem(), "") << text;
-        EXPECT_EQ(results_, 1);
-        write("acls", "allow\ndeny\n");
-        poll(2);
-        EXPECT_EQ(watcher_.problem(), "");
-    }
+TEST_F(FileWatcherTest, ABrokenFileIsReportedOnceUntilItIsRestored) {
+    write("acls", "broken\n");
+    poll(5);
+    EXPECT_EQ(watcher_.problem(), "it is broken");
+    EXPECT_EQ(results_, 1);
+    write("acls", "allow\ndeny\n");
+    poll(2);
+    EXPECT_EQ(watcher_.problem(), "");
     std::filesystem::remove(path_);
     poll(2);
-    EXPECT_TRUE(watcher_.problem().starts_with(path_ + " cannot be read"));
+    EXPECT_TRUE(watcher_.problem().starts_with("acl_file: " + path_ + " cannot be read"));
     EXPECT_EQ(loads_, Loads{});
 }
 
@@ -89,28 +89,27 @@ TEST_F(FileWatcherTest, AFileIsNotLoadedWhileItsWriterStalls) {
     std::ofstream writer(path_);
     writer << "allow\n" << std::flush;
     poll(5);
-    EXPECT_EQ(watcher_.problem(), path_ + " is still open for writing");
+    EXPECT_EQ(watcher_.problem(), "acl_file: " + path_ + " is still open for writing");
+    EXPECT_FALSE(watcher_.reload_now());
     writer << "deny more\n";
     writer.close();
     poll(2);
     EXPECT_EQ(loads_, Loads{"allow\ndeny more\n"});
 }
 
-TEST_F(FileWatcherTest, ATokenOfTheSameLengthNeedsNoLineBreak) {
-    for (const char* const token : {"1234\n", "56", "5678"}) {
-        write("acls", token);
+TEST_F(FileWatcherTest, AFileNeedsNoFinalLineBreak) {
+    for (const char* const text : {"alice\nbob", "alice", ""}) {
+        write("acls", text);
         poll(2);
     }
-    EXPECT_EQ(loads_, (Loads{"1234\n", "5678"}));
+    EXPECT_EQ(loads_, (Loads{"alice\nbob", "alice", ""}));
 }
 
-TEST_F(FileWatcherTest, AnOperatorCanLoadAFileThatLooksTruncated) {
-    write("acls", "");
-    poll(2);
-    EXPECT_TRUE(watcher_.reload_now({path_}, [&] { return load(); }));
+TEST_F(FileWatcherTest, AFileThatWasReloadedOnRequestIsNotLoadedAgain) {
+    write("acls", "a\n");
+    EXPECT_TRUE(watcher_.reload_now());
     poll(5);
-    EXPECT_EQ(loads_, Loads{""});
-    EXPECT_EQ(watcher_.problem(), "");
+    EXPECT_EQ(loads_, Loads{"a\n"});
 }
 
 }  // namespace

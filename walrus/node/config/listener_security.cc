@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "walrus/base/text.h"
+#include "walrus/node/config/security_files.h"
 #include "walrus/node/config/setting_kinds.h"
 
 namespace walrus::node {
@@ -156,8 +157,10 @@ std::vector<kafka::Listener> valid_listeners(const Config& config) {
 
 Result<net::ServerTls> load_listener_tls(const kafka::Listener& listener) {
     if (!listener.has_tls) return net::ServerTls{};
-    auto context = net::TlsContext::load("TLS of listener " + listener.name, net::TlsRole::kServer,
-                                         listener.tls_files, listener.tls_auth);
+    const std::string name = "TLS of listener " + listener.name;
+    WALRUS_RETURN_IF_ERROR(check_tls_files(name, listener.tls_files));
+    auto context =
+        net::TlsContext::load(name, net::TlsRole::kServer, listener.tls_files, listener.tls_auth);
     if (!context) return context.error();
     return net::ServerTls{.context = *std::move(context), .is_required = true};
 }

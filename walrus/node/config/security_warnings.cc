@@ -30,27 +30,6 @@ bool allows_everything_to_anonymous(const Rules* acls) {
            });
 }
 
-// Returns a sentence for each security setting that another setting switches off.
-std::vector<std::string> ineffective_settings(const Config& config) {
-    const bool has_tls = config.client_tls != ClientUse::kOff;
-    const bool asks_for_certificates = config.client_tls_auth != net::ClientProof::kNone;
-    const std::string& mapping = config.ssl_principal_mapping_rules;
-    std::vector<std::string> found;
-    const bool has_mtls_listener =
-        std::ranges::any_of(valid_listeners(config), &kafka::Listener::asks_for_certificates);
-    if (asks_for_certificates && !has_tls && !has_mtls_listener)
-        found.emplace_back(
-            "client_tls_ca and client_tls_auth have no effect while client_tls is off");
-    if (!config.client_users.empty() && config.client_login == ClientUse::kOff)
-        found.emplace_back("client_users has no effect while client_login is off");
-    if (!mapping.empty() && mapping != "DEFAULT" && !(has_tls && asks_for_certificates) &&
-        !has_mtls_listener)
-        found.emplace_back(
-            "ssl_principal_mapping_rules has no effect without client certificates (client_tls, "
-            "client_tls_ca)");
-    return found;
-}
-
 }  // namespace
 
 SecurityWarnings config_warnings(const Config& config) {
@@ -80,8 +59,6 @@ SecurityWarnings config_warnings(const Config& config) {
                          "broker and bypass ACLs; use a separate CA for peers",
                          config.peer_tls_ca, shared, setting, path)});
     }
-    if (const auto settings = ineffective_settings(config); !settings.empty())
-        warnings.push_back({"ineffective_settings", fmt::format("{}", fmt::join(settings, "; "))});
     return warnings;
 }
 
@@ -143,13 +120,6 @@ SecurityWarnings access_warnings(const Guard& guard) {
                          "allows every request; set acl_file (client_rules) to a file with a line "
                          "such as 'super ADMIN' and reload, or remove the ACLs",
                          stored.size())});
-    if (guard.file_rules() != nullptr && !guard.file_rules()->problems().empty())
-        warnings.push_back(
-            {"ineffective_acls",
-             fmt::format(
-                 "{} entries of the ACL file can never match, and a reload fails until they "
-                 "are corrected; the first is: {}",
-                 guard.file_rules()->problems().size(), guard.file_rules()->problems().front())});
     if (const AccessStore* store = guard.store();
         store != nullptr && !store->ineffective_acls().empty())
         warnings.push_back(

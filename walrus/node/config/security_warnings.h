@@ -1,4 +1,4 @@
-// Warnings about security settings that are valid but leave access open or have no effect.
+// Warnings about security settings that are valid but leave access open.
 //
 // They appear in the server log, in `--check-config`, and in GET /v1/node for `walrus-cli doctor`.
 #pragma once

@@ -54,14 +54,5 @@ TEST(SecurityWarningsTest, AReachablePeerListenerNeedsTls) {
     EXPECT_EQ(text_of(config_warnings(config)), "");
 }
 
-TEST(SecurityWarningsTest, SettingsThatAreSwitchedOffAreNamed) {
-    Config config;
-    config.client_tls_auth = net::ClientProof::kRequired;
-    config.client_users = "users.txt";
-    config.ssl_principal_mapping_rules = "RULE:a/b/";
-    for (const char* name : {"client_tls_auth", "client_users", "ssl_principal_mapping_rules"})
-        EXPECT_THAT(text_of(config_warnings(config)), HasSubstr(name));
-}
-
 }  // namespace
 }  // namespace walrus::node

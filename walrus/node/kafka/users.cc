@@ -2,8 +2,7 @@
 
 #include <fmt/format.h>
 
-#include <fstream>
-#include <sstream>
+#include <algorithm>
 #include <vector>
 
 #include "walrus/base/bytes.h"
@@ -28,29 +27,17 @@ std::string random_bytes(Random& random, std::size_t count) {
 
 }  // namespace
 
-Result<std::shared_ptr<const Users>> Users::load(const std::string& path, Random& random) {
-    std::ifstream file(path, std::ios::binary);
-    std::ostringstream text;
-    // An empty file has nobody in it, and no characters to copy either.
-    if (file && file.peek() != std::ifstream::traits_type::eof()) text << file.rdbuf();
-    if (!file.is_open() || file.bad() || text.bad())
-        return Error{Errc::kInvalidArgument,
-                     fmt::format("cannot read the credentials file {}; check client_users and the "
-                                 "file's permissions",
-                                 path)};
-    return parse(path, text.str(), random);
-}
-
 Result<std::shared_ptr<const Users>> Users::parse(const std::string& path, std::string_view text,
                                                   Random& random) {
     const auto users = std::make_shared<Users>();
     users->strangers_key_ = random_bytes(random, kSaltBytes);
     std::string problems;
-    std::istringstream lines{std::string(text)};
-    std::string line;
-    for (std::size_t number = 1; std::getline(lines, line); ++number) {
-        if (number == 1 && line.starts_with("\xEF\xBB\xBF")) line.erase(0, 3);
-        const std::vector<std::string> words = split_words(line);
+    if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
+    for (std::size_t number = 1; !text.empty(); ++number) {
+        const std::string_view line = text.substr(0, text.find_first_of("\r\n"));
+        text.remove_prefix(line.size());
+        text.remove_prefix(text.starts_with("\r\n") ? 2 : std::min<std::size_t>(text.size(), 1));
+        const std::vector<std::string> words = split_words(std::string(line));
         if (words.empty() || words[0].starts_with('#')) continue;
         const auto refuse = [&](const std::string& why) {
             problems += fmt::format("{}client_users: {}:{}: {}", problems.empty() ? "" : "\n", path,

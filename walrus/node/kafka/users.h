@@ -26,10 +26,8 @@ namespace walrus::node::kafka {
 // Does not change: another file makes another one.
 class Users {
 public:
-    // kInvalidArgument: the file cannot be read, or has lines that are none; the message names
-    // each.
-    static Result<std::shared_ptr<const Users>> load(const std::string& path, Random& random);
-    // The same of its text; `path` stands in the message.
+    // Parses the text of a users file, whose lines can end in LF, CRLF or CR.  Fails with
+    // kInvalidArgument if lines are invalid.  The message names `path` and each such line.
     static Result<std::shared_ptr<const Users>> parse(const std::string& path,
                                                       std::string_view text, Random& random);
     // Derives credentials for all mechanisms from the passwords, which are given by user.

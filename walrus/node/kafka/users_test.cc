@@ -3,6 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 #include "walrus/testing/seed.h"
 
 namespace walrus::node::kafka {
@@ -39,6 +41,13 @@ TEST_F(UsersTest, AFileAsPeopleSaveIt) {
     EXPECT_EQ(parse("")->count(), 0U);
 }
 
+TEST_F(UsersTest, ABareCarriageReturnEndsALine) {
+    std::string text =
+        "# ours\n" + line("alice", ScramHash::kSha256) + line("bob", ScramHash::kSha256);
+    std::ranges::replace(text, '\n', '\r');
+    EXPECT_EQ(parse(text)->count(), 2U);
+}
+
 TEST_F(UsersTest, EachWrongLineIsNamed) {
     const std::string good = line("alice", ScramHash::kSha256);
     const auto users = Users::parse(
@@ -51,7 +60,6 @@ TEST_F(UsersTest, EachWrongLineIsNamed) {
                                         "client_users: users.txt:3: mechanism 'PLAIN'.*\n"
                                         "client_users: users.txt:4: SCRAM: salt.*\n"
                                         "client_users: users.txt:5: user 'alice' already.*"));
-    EXPECT_EQ(Users::load("absent.txt", random_).error().code, Errc::kInvalidArgument);
 }
 
 // Who guesses names learns nothing from the salt or the rounds.

@@ -116,7 +116,7 @@ class Operation(unittest.TestCase):
                                for use in ("peer", "client", "external")} for age in ("old", "new"))
         self.publish_certificates(self.old, [self.old])
         pods.publish(self.root / "walrus-acls", objects["ConfigMap"]["data"])
-        pods.publish(self.root / "admin", {"token": "a-token"})
+        pods.publish(self.root / "admin", {"token": "a-token-for-the-admin-listener"})
         pods.publish(self.root / "users", {"users": "".join(
             output_of(os.environ["WALRUS_CLI"], "users", "line", name, input="secret\n")
             for name in ("admin", "app"))})

@@ -125,15 +125,13 @@ class Startup(unittest.TestCase):
         self.addCleanup(server.close)
         return server
 
-    def test_a_denial_that_can_never_match_fails_the_check_but_not_the_start(self) -> None:
+    def test_a_denial_that_can_never_match_fails_the_check_and_the_start(self) -> None:
         acls = self.directory / "acls.txt"
         acls.write_text(f"{ALLOW_ALL}deny * write topic:*roll\n")
-        checked = self.check_config(f"--client-rules={acls}")
-        self.assertEqual(checked.returncode, 78)
-        self.assertIn("acls.txt:2: ", checked.stderr)
-        server = self.start(f"--client-rules={acls}")
-        server.wait_for_log("level=error", "acls.txt:2: ")
-        self.assertEqual(warning_ids(server), ["ineffective_acls"])
+        flags = (f"--client-rules={acls}", f"--data-dir={self.directory}", *ANY_PORTS)
+        for done in (run_walrusd("--check-config", *flags), run_walrusd(*flags)):
+            self.assertEqual(done.returncode, 78)
+            self.assertIn("acls.txt:2: ", done.stderr)
 
     def test_a_reachable_peer_listener_without_tls_causes_a_warning(self) -> None:
         flags = ("--raft-host=0.0.0.0", "--raft-advertise-host=127.0.0.1", "--raft-port=0",

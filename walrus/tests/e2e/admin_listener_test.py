@@ -73,8 +73,9 @@ class HostHeader(OwnBroker):
             self.assertEqual(request(server, "/metrics", Host=host)[0], 200, host)
 
     def test_only_the_right_token_lifts_the_check(self) -> None:
-        server = self.start(f"--admin-token-file={self.write('token', 'right')}")
-        for token, status in (("right", 200), ("wrong", 401)):
+        right = "the-right-admin-token"
+        server = self.start(f"--admin-token-file={self.write('token', right)}")
+        for token, status in ((right, 200), ("wrong", 401)):
             self.assertEqual(request(server, "/v1/topics", Host="proxy.example",
                                      Authorization=f"Bearer {token}")[0], status)
 

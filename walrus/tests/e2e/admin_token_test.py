@@ -23,7 +23,7 @@ class AdminToken(Served):
     def setUpClass(cls) -> None:
         cls.directory = tempfile.TemporaryDirectory()
         cls.token = Path(cls.directory.name, "token")
-        cls.token.write_text("first\r\n")
+        cls.token.write_text("first-admin-token\r\n")
         cls.flags = ("--admin-host=0.0.0.0", f"--admin-token-file={cls.token}")
         super().setUpClass()
         cls.port = cls.servers[0].admin.rpartition(":")[2]
@@ -49,10 +49,11 @@ class AdminToken(Served):
         for path in ("/", "/metrics", "/v1/topics", "/nothing"):
             self.assertEqual(self.status(path), 401, path)
         self.assertEqual(self.status("/v1/repair", data=b""), 401)
-        for wrong in ("Bearer", "Bearer ", "Bearer firs", "Bearer firsts", "Bearer second", "first"):
+        for wrong in ("Bearer", "Bearer ", "Bearer first-admin-toke", "Bearer first-admin-tokens",
+                      "Bearer second-admin-token", "first-admin-token"):
             self.assertEqual(self.status("/v1/topics", wrong), 401, wrong)
-        self.assertEqual(self.status("/v1/topics", "Bearer first"), 200)
-        in_browser = base64.b64encode(b"walrus:first").decode()
+        self.assertEqual(self.status("/v1/topics", "Bearer first-admin-token"), 200)
+        in_browser = base64.b64encode(b"walrus:first-admin-token").decode()
         self.assertEqual(self.status("/", f"Basic {in_browser}"), 200)
 
     def test_only_health_checks_are_free_also_on_loopback(self) -> None:
@@ -71,10 +72,10 @@ class AdminToken(Served):
         self.assertEqual(served.returncode, 0, served.stderr)
 
     def test_it_is_changed_without_a_stop(self) -> None:
-        self.addCleanup(self.renew, "first")
-        self.renew("second")
-        self.assertEqual(self.status("/v1/topics", "Bearer first"), 401)
-        self.assertEqual(self.status("/v1/topics", "Bearer second"), 200)
+        self.addCleanup(self.renew, "first-admin-token")
+        self.renew("second-admin-token")
+        self.assertEqual(self.status("/v1/topics", "Bearer first-admin-token"), 401)
+        self.assertEqual(self.status("/v1/topics", "Bearer second-admin-token"), 200)
 
     def renew(self, token: str) -> None:
         self.token.write_text(token + "\n")

@@ -131,7 +131,7 @@ class CertificatePrincipals:
         self.assertEqual(self.outcomes(self.app), {"allowed"})
         self.configure("deny app all everything\n", "RULE:^.*,CN=(.*)$/$1/L,DEFAULT")
         self.assertEqual(self.outcomes(self.app), {"denied"})
-        self.write_files("", "RULE:(/x/")
+        self.write_files("deny app all everything\n", "RULE:(/x/")
         self.reload("ssl_principal_mapping_rules: invalid rule")
         self.assertEqual(self.outcomes(self.app), {"denied"})
         self.configure("", "RULE:^OU=(.*)$/$1/")

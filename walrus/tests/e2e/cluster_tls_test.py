@@ -108,12 +108,8 @@ class Refusing(TlsTest):
         return flag.split("=")[0] + "=" + path
 
     def test_an_expired_certificate_is_refused(self) -> None:
-        one = self.secured(1)
-        text = self.cannot_join(78, *self.ours.peer_flags("old", days=0))
-        self.assertIn("has expired; other brokers will reject it", text)
-        self.assertIn("rejected this broker's certificate: certificate expired", text)
-        one.wait_for_log("rejected 127.0.0.1:", "'/CN=old' was rejected", "has expired")
-        self.secured(2)
+        text = self.refused(78, "--bootstrap", *self.ours.peer_flags("old", days=0))
+        self.assertIn("has expired; replace it", text)
 
     def test_a_node_without_tls_does_not_join(self) -> None:
         one = self.secured(1)
@@ -149,7 +145,7 @@ class Refusing(TlsTest):
         for flags, reason in (
                 (good[:2], "peer_tls_ca: must be set"),
                 (good[2:], "peer_tls_cert, peer_tls_key: must be set"),
-                ((good[0], absent, good[2]), "key /no/such.key: No such file or directory"),
+                ((good[0], absent, good[2]), "/no/such.key cannot be read: No such file"),
                 ((good[0], other[1], good[2]), "key values mismatch"),
                 ((*good[:2], f"--peer-tls-ca={self.theirs.file}"), "would reject it")):
             text = self.refused(78, "--bootstrap", *flags)

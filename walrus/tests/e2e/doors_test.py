@@ -34,7 +34,7 @@ class Doors(Served):
         cls.forged = cls.theirs.issue("root")
         (files / "users").write_text("")
         (files / "rules").write_text(RULES)
-        (files / "token").write_text("right")
+        (files / "token").write_text("the-right-admin-token")
         cls.flags = (*(f"--{door}-host={ADDRESS}" for door in ("kafka", "client", "admin")),
                      "--client-tls=required", f"--client-tls-cert={certificate}",
                      f"--client-tls-key={key}", f"--client-tls-ca={cls.ours.file}",
@@ -104,7 +104,7 @@ class Doors(Served):
             self.assertEqual(self.readable(self.kafka, password="right", mechanism=how),
                              ("alices",))
             self.assertIn("Authentication failed", self.kafka("alices", None, "wrong", how).stderr)
-        self.assertEqual(self.readable(self.http, token="right"), TOPICS)
+        self.assertEqual(self.readable(self.http, token="the-right-admin-token"), TOPICS)
         self.assertEqual(self.readable(self.http, token="wrong"), ())
 
     def test_looking_at_the_cluster_is_not_changing_it(self):
@@ -117,7 +117,8 @@ class Doors(Served):
 
     def test_plain_http_tells_of_health_alone(self):
         self.assertEqual(self.curl("/readyz", scheme="http").stdout, "ok\n")
-        self.assertIn("admin_tls_only", self.curl("/", "-u", "walrus:right", scheme="http").stdout)
+        self.assertIn("admin_tls_only", self.curl("/", "-u", "walrus:the-right-admin-token",
+                                                  scheme="http").stdout)
 
     def test_the_body_of_a_refused_request_is_no_request(self):
         body = b"GET /livez HTTP/1.1\r\n\r\n"

@@ -36,10 +36,8 @@ class Authentication(SecurityCase):
     def test_requiring_authentication_ends_the_warnings_and_clients_pass_credentials(self):
         cluster = self.start_cluster()
         cluster[3].restart(kafka_host=PUBLIC_ADDRESS)
-        cluster.reload(users_file=self.users_file("admin"))
         self.expect_finding("^unauthenticated_listeners", cluster[3])
-        self.expect_finding("^ineffective_settings")
-        cluster.reload(client_authentication="required")
+        cluster.reload(client_authentication="required", users_file=self.users_file("admin"))
         self.expect_no_finding(at=cluster[3], options=as_user("admin"))
         self.expect_rejection("topics list", "")
         cluster.wait_for_log("before it authenticated")
@@ -139,14 +137,6 @@ class Authorization(SecurityCase):
         self.expect_no_finding()
 
     def test_acls_that_can_never_match_are_corrected(self):
-        broker = self.cluster[3]
-        self.acls.write_text("super admin\ndeny alice read topic:*roll\n")
-        broker.restart()
-        self.expect_finding("^ineffective_acls: .*ACL file", broker, self.admin)
-        self.acls.write_text("super admin\ndeny alice read topic:payroll\n")
-        broker.reload()
-        self.expect_no_finding(at=broker, options=self.admin)
-
         self.cli(f"{self.admin} acls add allow alice read topic:*roll")
         self.expect_finding("^ineffective_acls: .*`walrus-cli acls`", options=self.admin)
         self.cli(f"{self.admin} acls remove allow alice read topic:*roll")
