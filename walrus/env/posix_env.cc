@@ -14,6 +14,7 @@
 
 #include "walrus/env/inline_queue.h"
 #include "walrus/env/mapped_file.h"
+#include "walrus/env/permissions.h"
 #include "walrus/env/posix_error.h"
 #include "walrus/env/posix_file.h"
 #include "walrus/env/posix_ring.h"
@@ -34,7 +35,7 @@ int system_flags(OpenFlags flags) {
 Result<UniqueFd> open_fd(const std::string& path, OpenFlags flags) {
     int fd = -1;
     do {
-        fd = ::open(path.c_str(), system_flags(flags), 0644);
+        fd = ::open(path.c_str(), system_flags(flags), kFileMode);
     } while (fd < 0 && errno == EINTR);
     if (fd >= 0) return UniqueFd(fd);
     const int error = errno;
@@ -65,6 +66,15 @@ std::string parent_of(const std::string& path) {
     return slash == 0 ? "/" : path.substr(0, slash);
 }
 
+// A lock file marks the directory of a WAL or of a backup.  If other users can read that file, the
+// directory was written or copied with wider modes than ours, and they can read the data too.
+void close_locked_directory(const UniqueFd& lock, const std::string& path) {
+    struct stat facts {};
+    if (::fstat(lock.get(), &facts) != 0 || (facts.st_mode & S_IROTH) == 0) return;
+    // If the lock file keeps its mode, the next lock only repeats this.
+    if (close_to_other_users(parent_of(path))) ::fchmod(lock.get(), facts.st_mode & kFileMode);
+}
+
 class PosixEnv final : public Env {
 public:
     Result<std::unique_ptr<File>> open(const std::string& path, OpenFlags flags) override;
@@ -84,6 +94,7 @@ Result<std::unique_ptr<File>> PosixEnv::open(const std::string& path, OpenFlags 
     Result<UniqueFd> fd = open_fd(path, flags);
     if (!fd) return std::move(fd).error();
     if (flags.lock) WALRUS_RETURN_IF_ERROR(lock_fd(*fd, path));
+    if (flags.lock && flags.create) close_locked_directory(*fd, path);
     if (flags.mapped && !flags.read_only) {
         return std::unique_ptr<File>(std::make_unique<MappedFile>(*std::move(fd), path, flags));
     }
@@ -126,7 +137,7 @@ Status PosixEnv::create_dirs(const std::string& directory) {
     for (std::size_t end = 0; end < directory.size();) {
         end = std::min(directory.find('/', end + 1), directory.size());
         const std::string part = directory.substr(0, end);
-        if (::mkdir(part.c_str(), 0755) == 0) {
+        if (::mkdir(part.c_str(), kDirectoryMode) == 0) {
             changed.push_back(parent_of(part));
         } else if (errno != EEXIST) {
             return posix_error("create directory", part, errno);

@@ -36,6 +36,33 @@ protected:
     std::string directory_;
 };
 
+mode_t mode_of(const std::string& path) {
+    return static_cast<mode_t>(std::filesystem::status(path).permissions());
+}
+
+TEST_F(PosixEnvTest, OtherUsersCannotReadWhatIsCreatedUnderAnyUmask) {
+    const mode_t former = ::umask(0);
+    EXPECT_TRUE(env_.create_dirs(path("a/b")));
+    EXPECT_TRUE(env_.open(path("file"), {.create = true}));
+    EXPECT_TRUE(env_.map_ring(path("ring"), 1 << 20));
+    ::umask(former);
+    for (const char* name : {"a", "a/b"}) EXPECT_EQ(mode_of(path(name)) & 0777, 0750U) << name;
+    for (const char* name : {"file", "ring"}) EXPECT_EQ(mode_of(path(name)), 0640U) << name;
+}
+
+TEST_F(PosixEnvTest, AReadableLockFileClosesItsDirectoryUnlessThatIsShared) {
+    const auto mode_after_locking = [&](mode_t directory_mode, mode_t lock_mode) {
+        EXPECT_TRUE(env_.open(path("LOCK"), {.create = true}));
+        ::chmod(directory_.c_str(), directory_mode);
+        ::chmod(path("LOCK").c_str(), lock_mode);
+        EXPECT_TRUE(env_.open(path("LOCK"), {.create = true, .lock = true}));
+        return mode_of(directory_);
+    };
+    EXPECT_EQ(mode_after_locking(0755, 0644), 0750U);
+    EXPECT_EQ(mode_after_locking(0755, 0640), 0755U);
+    EXPECT_EQ(mode_after_locking(01777, 0644), 01777U);
+}
+
 // Nothing is wrong with the file: whoever takes an I/O error for damage must not see one.
 TEST_F(PosixEnvTest, AFileThatCannotBeOpenedForWantOfHandlesIsNoIoError) {
     ASSERT_TRUE(env_.open(path("f"), {.create = true}));

@@ -11,6 +11,7 @@
 
 #include "walrus/env/memory_pages.h"
 #include "walrus/env/mirror_mapping.h"
+#include "walrus/env/permissions.h"
 #include "walrus/env/posix_error.h"
 #include "walrus/env/posix_file.h"
 #include "walrus/env/sigbus_guard.h"
@@ -149,7 +150,7 @@ Result<std::unique_ptr<MappedRing>> map_posix_ring(const std::string& path,
                                                  std::to_string(unit) + " bytes"};
     }
     if (path.empty()) return map_memory(size_bytes);
-    UniqueFd fd(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644));
+    UniqueFd fd(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, kFileMode));
     if (!fd.valid()) return posix_error("map", path, errno);
     PosixFile file(std::move(fd), path, {});
     WALRUS_RETURN_IF_ERROR(fit(file, size_bytes));

@@ -21,6 +21,7 @@
 #include <string>
 #include <string_view>
 #include <system_error>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -28,7 +29,9 @@
 #include "walrus/base/help_layout.h"
 #include "walrus/base/log.h"
 #include "walrus/base/version.h"
+#include "walrus/broker/remote/bucket.h"
 #include "walrus/client/missing_value.h"
+#include "walrus/env/permissions.h"
 #include "walrus/net/asio_loop.h"
 #include "walrus/node/admin/admin_source.h"
 #include "walrus/node/config/config.h"
@@ -365,6 +368,19 @@ void log_start(const Config& config, rlim_t open_files) {
         log(LogLevel::kWarn, why);
 }
 
+// Closes this broker's directories to other users, in case they were created with wider modes.
+void close_data_to_other_users(const Config& config) {
+    for (const std::string& directory : config.node_dirs()) env::close_to_other_users(directory);
+    const auto store = objectstore::parse_location(config.object_store);
+    if (!store || !store->bucket.empty() || config.object_store_read_only) return;
+    // A shared file system that hangs must delay neither the start nor the shutdown.
+    std::thread([path = store->path] {
+        for (const char* folder :
+             {broker::kCheckpointsFolder, broker::kObjectsFolder, "generations", "probes"})
+            env::close_to_other_users(env::join_path(path, folder));
+    }).detach();
+}
+
 int fail(const Error& error) {
     log(LogLevel::kError, error.to_string());
     complain(0, fmt::format("{}\n  {}", error.to_string(), advice(error.code)));
@@ -431,6 +447,7 @@ int Running::run() {
     if (!server) return fail(server.error());
     server_ = *std::move(server);
     if (server_ == nullptr) return kClean;
+    close_data_to_other_users(config_.config);
     reloader_.on_started();
 
     const SignalThread signals([this](int signal) { on_signal(signal); });

@@ -74,6 +74,7 @@ set(programs
   transactions_test
   walrusd_test
   watching_test
+  ../deployment/file_permissions_test
   ../deployment/listener_security_test
   ../deployment/seeds_test
   ../deployment/server_properties_test
