@@ -7,6 +7,7 @@
 #include <filesystem>
 
 #include "harness/cli/bundle_claim.h"
+#include "harness/driver/private_directory.h"
 #include "harness/driver/settings.h"
 #include "harness/driver/shipped_files.h"
 #include "harness/metrics/paced_clock.h"
@@ -196,6 +197,10 @@ ExitCode ExploreCommand::run(const Registry& registry, Prover* prover, const Ter
         claim.emplace(
             fmt::format("bundles/{:%Y%m%d-%H%M%S}-explore-{}", fmt::gmtime(seconds), limits_.seed));
         options_.bundle_directory = claim->directory();
+    }
+    if (const Status made = make_private_directory(options_.bundle_directory); !made) {
+        complain(made.error());
+        return ExitCode::kSetupFailed;
     }
     note_signals_instead_of_dying();
     return prover->explore(*task, limits_, registry, options_, terminal);

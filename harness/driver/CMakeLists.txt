@@ -3,10 +3,10 @@ walrus_room(harness_driver
           nodes.h null_driver.h program.h scratch_directory.h secrets.h settings.h shipped_files.h
           streams.h transient_clients.h command_template.h ports.h process_tree.h
           supervised_process.h preallocation.h disk_model.h
-          leadership.h parallel.h share_group.h steps.h operator_client.h
+          leadership.h parallel.h share_group.h steps.h operator_client.h private_directory.h
   SOURCES driver.cc external_cluster.cc file_descriptor.cc file_driver.cc null_driver.cc program.cc
           secrets.cc settings.cc shipped_files.cc command_template.cc ports.cc process_tree.cc
-          supervised_process.cc
+          supervised_process.cc private_directory.cc
   DEPS         walrus::base
   PRIVATE_DEPS fmt::fmt
   TESTS        settings_test.cc file_driver_test.cc shipped_files_test.cc command_template_test.cc

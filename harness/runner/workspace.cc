@@ -9,6 +9,7 @@
 #include <system_error>
 
 #include "harness/driver/file_descriptor.h"
+#include "harness/driver/private_directory.h"
 #include "harness/driver/settings.h"
 #include "harness/metrics/paced_clock.h"
 
@@ -38,6 +39,7 @@ Result<Workspace> Workspace::create(const std::string& bundle, const std::string
     workspace.data_ = fs::absolute(data.empty() ? bundle + "/data" : data, error).string();
     workspace.run_name_ = run_name;
     workspace.made_data_ = !fs::exists(workspace.data_, error);
+    WALRUS_RETURN_IF_ERROR(make_private_directory(bundle));
     WALRUS_RETURN_IF_ERROR(make_directories(bundle + "/logs"));
     WALRUS_RETURN_IF_ERROR(make_directories(workspace.data_));
     workspace.device_ = BlockDevice::under(workspace.data_);

@@ -19,6 +19,16 @@ TEST(Workspace, SystemsAreGivenTheirDirectoriesFromTheRoot) {
     EXPECT_TRUE(std::filesystem::path(workspace->make_directory("r0").value()).is_absolute());
 }
 
+TEST(Workspace, OtherUsersCannotEnterTheBundle) {
+    namespace fs = std::filesystem;
+    const ScratchDirectory scratch;
+    fs::permissions(scratch.path(), fs::perms::all);
+    for (const std::string& bundle : {scratch.path() + "/new", scratch.path()}) {
+        ASSERT_TRUE(Workspace::create(bundle, "", "run"));
+        EXPECT_EQ(fs::status(bundle).permissions() & fs::perms::others_all, fs::perms::none);
+    }
+}
+
 TEST(Workspace, WhatFailedServersSaidOutlivesTheirDirectory) {
     const ScratchDirectory scratch;
     const auto workspace = Workspace::create(scratch.path() + "/bundle", "", "run");

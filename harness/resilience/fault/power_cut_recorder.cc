@@ -1,5 +1,6 @@
 #include "harness/resilience/fault/power_cut_recorder.h"
 
+#include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/stat.h>
 
@@ -69,6 +70,8 @@ std::map<std::string, std::uint64_t> allocated_files(const std::string& director
 
 Status archive_directory(const std::string& directory, const std::filesystem::path& archive) {
     WALRUS_RETURN_IF_ERROR(make_directories(archive.parent_path()));
+    // The archive can hold keys that only their owner may read.  tar keeps an existing file's mode.
+    WALRUS_RETURN_IF_ERROR(open_file(archive, O_WRONLY | O_CREAT, 0600));
     // Without --force-local, tar takes the text before a colon for the name of a host.
     WALRUS_RETURN_IF_ERROR(
         run_to_end({.arguments = {"tar", "--create", "--sparse", "--force-local", "--file", archive,
