@@ -363,6 +363,7 @@ std::string encode(const Manifest& manifest) {
         json["cursors"].push_back(std::move(entry));
     }
     if (!manifest.access.empty()) json["access_base64"] = protocol::base64_encode(manifest.access);
+    if (manifest.had_authorization) json["authorization"] = true;
     if (manifest.offsets_retention_minutes > 0)
         json["offsets_retention_minutes"] = manifest.offsets_retention_minutes;
     for (const Group& group : manifest.share_groups)
@@ -399,6 +400,8 @@ Result<Manifest> decode(std::string_view text) {
     fields.list(json, "cursors", manifest.cursors);
     if (json.contains("access_base64")) fields.text(json, "access", manifest.access);
     fields.optional_count(json, "offsets_retention_minutes", manifest.offsets_retention_minutes);
+    if (json.contains("authorization"))
+        fields.flag(json, "authorization", manifest.had_authorization);
     fields.share_groups(json, manifest.share_groups);
     if (json.contains("group_configs")) fields.list(json, "group_configs", manifest.group_configs);
     if (json.contains("omissions")) fields.list(json, "omissions", manifest.omissions);

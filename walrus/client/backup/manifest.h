@@ -101,6 +101,7 @@ struct Manifest {
     std::vector<Group> share_groups = {};
     std::vector<GroupConfigs> group_configs = {};
     std::vector<std::string> omissions = {};  // Describes what the user allowed it to lack.
+    bool had_authorization = false;  // The source had an authorizer.  False if that is unknown.
 
     bool operator==(const Manifest&) const = default;
 };

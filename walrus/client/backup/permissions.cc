@@ -46,7 +46,39 @@ Result<std::set<std::string>> denied_topic_patterns(KafkaNodes& source,
     return denied;
 }
 
+// Asks one broker for a few ACLs.  Only a broker with an authorizer lists them or denies that.
+Result<bool> is_authorizing(const Result<KafkaLink*>& broker) {
+    if (!broker) return broker.error();
+    const auto acls = (*broker)->ask<DescribeAclsResponse>(
+        DescribeAclsRequest{{.resource_name = "kafka-cluster"}}, 1);
+    if (!acls) return acls.error();
+    if (acls->error == ErrorCode::kRequestTimedOut)
+        return kafka_error(acls->error, "cannot list the ACLs", acls->error_message.value_or(""));
+    return acls->error == ErrorCode::kNone || acls->error == ErrorCode::kClusterAuthorizationFailed;
+}
+
 }  // namespace
+
+Result<bool> has_authorization(KafkaNodes& source) {
+    Result<bool> has_acl_api = source.offers(ApiKey::kDescribeAcls);
+    if (!has_acl_api || !*has_acl_api) return has_acl_api;
+    return is_authorizing(source.controller());
+}
+
+Status check_authorization_is_on(KafkaNodes& target, std::string_view flag) {
+    std::set<std::int32_t> open;
+    for (const MetadataBroker& broker : target.metadata().brokers) {
+        const Result<bool> is_on = is_authorizing(target.node(broker.node_id));
+        if (!is_on) return is_on.error();
+        if (!*is_on) open.insert(broker.node_id);
+    }
+    if (open.empty()) return {};
+    return Error{Errc::kIo,
+                 fmt::format("cannot copy topics that ACLs protect, because authorization is off "
+                             "on the target's brokers {}; set acl_file on all brokers, or pass {} "
+                             "to give every client full access",
+                             fmt::join(open, ", "), flag)};
+}
 
 Status report_omission(const std::string& omission, const Observer& observer) {
     if (!observer.omit)

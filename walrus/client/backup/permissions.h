@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "walrus/client/backup/observer.h"
@@ -16,6 +17,14 @@ Status report_omission(const std::string& omission, const Observer& observer);
 
 // Reports an omission if the source may be hiding groups or, with `needs_all_topics`, topics.
 Status check_nothing_is_hidden(KafkaNodes& source, bool needs_all_topics, const Observer& observer);
+
+// Returns true if the source has an authorizer.  It may then protect its topics even without a
+// stored ACL, because an operation that no ACL allows is denied.
+Result<bool> has_authorization(KafkaNodes& source);
+
+// Fails unless every broker of the target has authorization on.  `flag` is the option by which the
+// user accepts that the copied topics are open to every client.
+Status check_authorization_is_on(KafkaNodes& target, std::string_view flag);
 
 enum class ClusterRole : std::uint8_t { kSource, kTarget };
 

@@ -9,6 +9,7 @@
 #include "walrus/client/backup/copy_groups.h"
 #include "walrus/client/backup/copy_records.h"
 #include "walrus/client/backup/new_topics.h"
+#include "walrus/client/backup/permissions.h"
 #include "walrus/client/backup/send_records.h"
 #include "walrus/client/internal_topics.h"
 #include "walrus/protocol/kafka/offset_messages.h"
@@ -223,6 +224,9 @@ Result<Manifest> restore(KafkaNodes& nodes, const Store& store, const RestoreOpt
     skip_internal_topics(manifest, options.observer);
     if (options.without_cursors) manifest.cursors.clear();
     if (!manifest.cursors.empty()) WALRUS_RETURN_IF_ERROR(options.check_cursors());
+    if (!options.without_users && (manifest.had_authorization || has_acls(manifest)))
+        WALRUS_RETURN_IF_ERROR(
+            nodes.persist([&] { return check_authorization_is_on(nodes, "--without-users"); }));
     if (!options.topics.empty() && !options.without_users && has_acls(manifest))
         options.observer.warn(
             "the backup's ACLs, users and quotas are not restored with --topics; check `walrus-cli "

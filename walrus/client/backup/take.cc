@@ -233,6 +233,9 @@ TakeOptions recording_omissions(TakeOptions options, Manifest& manifest) {
 Status survey(KafkaNodes& nodes, const TakeOptions& options, Manifest& manifest) {
     WALRUS_RETURN_IF_ERROR(
         nodes.persist([&] { return check_nothing_is_hidden(nodes, true, options.observer); }));
+    const auto is_protected = with_retries(nodes, [&] { return has_authorization(nodes); });
+    if (!is_protected) return is_protected.error();
+    manifest.had_authorization = *is_protected;
     const auto minutes = offsets_retention_minutes(nodes);
     if (!minutes) return minutes.error();
     manifest.offsets_retention_minutes = *minutes;

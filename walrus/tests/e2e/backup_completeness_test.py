@@ -186,29 +186,28 @@ class ReplicationFactor(Served):
 class RestoredAcls:
     """The servers of the class have authorization disabled."""
 
-    def test_a_restore_names_each_broker_that_does_not_enforce_the_acls(self) -> None:
+    def test_protected_topics_are_restored_only_with_authorization_or_on_request(self) -> None:
         directory = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        (directory / "acls").write_text("allow * all everything\n")
+        (directory / "acls").write_text("super ANONYMOUS\n")
         (source,) = start_cluster(os.environ["WALRUSD"], 1, f"--client-rules={directory / 'acls'}")
         self.addCleanup(source.close)
         target, backup = self.servers[0], str(directory / "backup")
-
-        cli(source, "users", "set", "alice", stdin="password\n")
-        cli(source, "backup", backup)
-        self.assertNotIn("enforce", cli(target, "restore", backup).stderr)
-
-        cli(source, "acls", "add", "deny", "alice", "write", "topic:payroll")
-        cli(source, "backup", backup)
-        done = cli(source, "-o", "json", "restore", backup)
-        self.assertEqual((json.loads(done.stdout).get("acls_enforced"), done.stderr), (True, ""))
-        done = cli(target, "--quiet", "restore", backup)
-        self.assertIn("NOT enforced", done.stdout)
-        for broker in range(1, self.nodes + 1):
-            self.assertIn(f"ACLs are not enforced on broker {broker}", done.stderr)
+        brokers = ", ".join(str(number + 1) for number in range(self.nodes))
 
         cli(source, "topics", "create", "payroll")
+        cli(source, "backup", backup, "--without-users")
+        cli(source, "acls", "add", "deny", "alice", "write", "topic:payroll")
         cli(source, "backup", backup)
-        done = cli(target, "--quiet", "restore", backup, "--topics", "payroll")
+        for flags in (["--number=1"], [], ["--topics=payroll"], ["--allow-incomplete"]):
+            done = run_cli("--kafka", target.kafka, "--admin", target.admin, "restore", backup,
+                           *flags)
+            self.assertEqual(done.returncode, 1, flags)
+            self.assertIn(f"authorization is off on the target's brokers {brokers};", done.stderr)
+        self.assertNotIn("payroll", cli(target, "topics", "list").stdout)
+        cli(target, "restore", backup, "--without-users")
+
+        cli(source, "--yes", "topics", "delete", "payroll")
+        done = cli(source, "--quiet", "restore", backup, "--topics", "payroll")
         self.assertIn("ACLs, users and quotas are not restored", done.stderr)
 
 

@@ -487,9 +487,11 @@ class Omissions(TwoClusters):
             subprocess.run([*self.cli(server), *words], input=b"password\n", capture_output=True,
                            check=True)
 
+        for flags in ([], ["--topics=t"], ["--allow-incomplete"]):
+            self.assertIn("authorization is off", self.migrate("--cut-over", *flags, code=1))
+        self.assertEqual(self.run_command(*self.cli(self.target), "topics", "list", code=0), [])
         administer(self.source, "acls", "add", "deny", "alice", "read", "topic:t")
         administer(self.source, "users", "set", "alice")
-        self.assertIn("ACLs cannot be copied", self.migrate("--cut-over", code=1))
         self.assertIn("SCRAM user alice", self.migrate("--cut-over", "--without-acls", code=1))
         self.start_target(*SMALL, "--super-users=User:ANONYMOUS")
         administer(self.target, "users", "set", "alice")

@@ -98,8 +98,7 @@ Result<std::size_t> AclMirror::copy(bool is_after_cut_over) {
         if (wanted.empty()) return kNone;
         WALRUS_RETURN_IF_ERROR(report_omission(
             fmt::format("the source's {} ACLs cannot be copied, because Walrus responded with {}; "
-                        "set acl_file on all brokers and migrate as an administrator, or pass "
-                        "--without-acls",
+                        "migrate as an administrator, or pass --without-acls",
                         wanted.size(), error_name(of_target->error)),
             observer_));
         return kNone;

@@ -104,9 +104,19 @@ Result<Survey> Migration::survey_source() {
     return survey;
 }
 
+Status Migration::check_authorization() {
+    if (options_.without_acls) return {};
+    const Result<bool> is_protected = has_authorization(source_);
+    if (!is_protected) return is_protected.error();
+    if (!*is_protected) return {};
+    WALRUS_RETURN_IF_ERROR(target_.refresh());
+    return check_authorization_is_on(target_, "--without-acls");
+}
+
 Result<bool> Migration::synchronize() {
     Result<Survey> survey = survey_source();
     if (!survey) return survey.error();
+    WALRUS_RETURN_IF_ERROR(check_authorization());
     bool has_changed = shows_activity(survey_, *survey);
     survey_ = std::move(*survey);
     Result<Survey> copies = Survey();

@@ -54,6 +54,8 @@ public:
 private:
     // Reads the selected topics with their offsets and groups, and checks that none is hidden.
     Result<Survey> survey_source();
+    // Fails if the source has an authorizer, and a broker of the target has authorization off.
+    Status check_authorization();
     // Reports what would otherwise surprise the user at the cut-over.
     Status check_retention();
     // Returns the retention limits that the topics `names` need in order to keep the source's
