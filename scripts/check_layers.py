@@ -102,7 +102,7 @@ LIBRARIES = {
                   "walrus/simulator/broker/*",
     ),
     "openssl/": (
-        "walrus/client/connection_settings.cc",
+        *("walrus/client/connection_settings.cc", "harness/worker/worker_tls.cc"),
         *("harness/report/*", "walrus/net/*", "walrus/protocol/*", "compare/kafka/properties/*"),
         *("walrus/node/kafka/sasl_test.cc", "walrus/objectstore/s3/*", "walrus/oauth/*"),
     ),

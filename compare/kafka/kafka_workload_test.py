@@ -10,10 +10,13 @@ import os
 import re
 import shutil
 import signal
+import socket
+import ssl
 import subprocess
 import sys
 import tempfile
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import external_cluster_test as external
@@ -247,6 +250,30 @@ class OnACluster(external.ClusterCase, HarnessCase):
         self.assertNotIn((self.work / "token").read_text().strip(), json.dumps(self.result()))
         self.assertIn("the token is wrong",
                       self.bench(*options, self.write("other", "x" * 32), code=1))
+
+    def test_a_worker_does_not_serve_plain_http(self):
+        host, port = self.start_worker()[0].split(":")
+        token = (self.work / "token").read_text().strip()
+        with socket.create_connection((host, int(port)), TIMEOUT_S) as connection:
+            connection.sendall("POST /walrus-worker/v1/open HTTP/1.1\r\nContent-Length: 0\r\n"
+                               f"Authorization: Bearer {token}\r\n\r\n".encode())
+            with contextlib.suppress(ConnectionResetError):
+                self.assertNotIn(b"HTTP", connection.recv(100))
+
+    def test_a_benchmark_rejects_a_server_with_a_certificate_instead_of_the_token(self):
+        pem = self.work / "server.pem"
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=a",
+                        "-keyout", pem, "-out", pem], capture_output=True, check=True)
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(pem)
+        with socket.create_server(("127.0.0.1", 0)) as listener, ThreadPoolExecutor() as pool:
+            listener.settimeout(TIMEOUT_S)
+            served = pool.submit(
+                lambda: context.wrap_socket(listener.accept()[0], server_side=True).close())
+            self.assertIn("the TLS handshake with worker", self.bench(
+                *SHORT, "--workers", f"127.0.0.1:{listener.getsockname()[1]}",
+                "--token-file", self.write("token", "x" * 32), code=1))
+            self.assertIsInstance(served.exception(), OSError)
 
     def start_load_on_a_worker(self):
         """Returns the benchmark's process and the worker's log, once the load has begun."""

@@ -1,8 +1,8 @@
 // The protocol between a benchmark and its workers: HTTP POST requests with JSON bodies.
 //
-// Every request carries the token as "Authorization: Bearer TOKEN".  A request to "/open" starts a
-// session, and all later ones carry its id.  Failures have a status other than 200 and a plain-text
-// message.  The other routes are named after the methods of LoadGenerator.
+// The token is the pre-shared key of the TLS connection (worker_tls.h).  A request to "/open"
+// starts a session, and all later ones carry its id.  Failures have a status other than 200 and a
+// plain-text message.  The other routes are named after the methods of LoadGenerator.
 #pragma once
 
 #include <cstdint>

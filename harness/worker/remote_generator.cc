@@ -11,6 +11,7 @@
 #include "harness/worker/protocol.h"
 #include "harness/worker/stream_json.h"
 #include "harness/worker/worker.h"
+#include "harness/worker/worker_tls.h"
 
 namespace walrus::harness {
 namespace {
@@ -27,8 +28,11 @@ class WorkerConnection {
 public:
     WorkerConnection(const WorkerAddress& address, const std::string& token)
         : name_(fmt::format("{}:{}", address.host, address.port)),
+          key_(token),
           client_(address.host, address.port) {
-        client_.set_bearer_token_auth(token);
+        key_.secure_client(client_.ssl_context());
+        // The key authenticates the worker.  The library's own check would require a certificate.
+        client_.enable_server_certificate_verification(false);
         client_.set_keep_alive(true);
         client_.set_tcp_nodelay(true);
         client_.set_connection_timeout(kConnectTimeoutS);
@@ -43,6 +47,13 @@ public:
         client_.set_write_timeout(timeout_s);
         const auto response = client_.Post(fmt::format("{}/{}", kWorkerRoutePrefix, route), body,
                                            "application/octet-stream");
+        if (!response && response.error() == httplib::Error::SSLConnection) {
+            return Error{Errc::kIo,
+                         fmt::format("the TLS handshake with worker {} failed, because the token "
+                                     "is wrong or it is not a worker of this version; use the "
+                                     "worker's --token-file",
+                                     name_)};
+        }
         if (!response) {
             return Error{Errc::kIo, fmt::format("cannot reach worker {} ({} error); check that "
                                                 "'walrus-harness worker' runs and listens there",
@@ -77,7 +88,8 @@ public:
 
 private:
     const std::string name_;
-    httplib::Client client_;
+    WorkerKey key_;
+    httplib::SSLClient client_;
 };
 
 class RemoteGenerator final : public LoadGenerator {

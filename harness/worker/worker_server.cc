@@ -12,20 +12,12 @@
 #include "harness/worker/protocol.h"
 #include "harness/worker/worker.h"
 #include "harness/worker/worker_session.h"
+#include "harness/worker/worker_tls.h"
 
 namespace walrus::harness {
 namespace {
 
 constexpr std::uint64_t kWatchdogNs = 200'000'000;
-
-// Takes the same time wherever the first difference is.
-bool is_same_secret(const std::string& given, const std::string& secret) {
-    unsigned difference = given.size() == secret.size() ? 0 : 1;
-    for (std::size_t i = 0; i < given.size(); ++i) {
-        difference |= static_cast<unsigned char>(given[i] ^ secret[i % secret.size()]);
-    }
-    return difference == 0;
-}
 
 // Thread-safe.
 class Worker {
@@ -98,18 +90,7 @@ private:
     std::unique_ptr<WorkerSession> session_;  // Guarded by mutex_.
 };
 
-void add_worker_routes(httplib::Server& server, Worker& worker, const std::string& token) {
-    // This runs before the body is read, so an unauthorised client cannot make the worker store
-    // one.
-    server.set_pre_routing_handler([expected = "Bearer " + token](const httplib::Request& request,
-                                                                  httplib::Response& response) {
-        if (is_same_secret(request.get_header_value("Authorization"), expected)) {
-            return httplib::Server::HandlerResponse::Unhandled;
-        }
-        response.status = 401;
-        response.set_content("the token is wrong; use the worker's --token-file", "text/plain");
-        return httplib::Server::HandlerResponse::Handled;
-    });
+void add_worker_routes(httplib::Server& server, Worker& worker) {
     server.Post(std::string(kWorkerRoutePrefix) + "/([a-z_]{1,20})",
                 [&worker](const httplib::Request& request, httplib::Response& response) {
                     const auto body = worker.handle(request.matches[1], request);
@@ -125,7 +106,11 @@ Status serve_worker(const Driver& driver, const WorkerOptions& options) {
     const auto address = parse_worker_address(options.listen);
     if (!address) return address.error();
     Worker worker(driver, options);
-    httplib::Server server;
+    WorkerKey key(options.token);
+    httplib::SSLServer server([&key](SSL_CTX& context) {
+        key.secure_server(&context);
+        return true;
+    });
     server.set_tcp_nodelay(true);
     server.set_keep_alive_max_count(100'000);
     server.set_payload_max_length(kMaxPayloadFileBytes);
@@ -134,7 +119,7 @@ Status serve_worker(const Driver& driver, const WorkerOptions& options) {
         const int on = 1;
         ::setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
     });
-    add_worker_routes(server, worker, options.token);
+    add_worker_routes(server, worker);
     int port = address->port;
     if (port == 0) {
         port = server.bind_to_any_port(address->host);
