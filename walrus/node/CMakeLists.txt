@@ -30,7 +30,7 @@ walrus_room(node
           admin/authentication_metrics.cc config/oauth_settings.cc
           config/share_settings.cc admin/backup_endpoints.cc
           cluster/space_check.cc config/file_watcher.cc config/listener_security.cc reloader.cc
-          config/accepted_acl_file.cc config/security_files.cc
+          config/accepted_acl_file.cc config/client_security.cc config/security_files.cc
           seeds/predecessor_removal.cc seeds/seeded_start.cc seeds/stored_identity.cc
           properties/bitnami.cc properties/endpoints.cc properties/jaas.cc properties/membership.cc
           properties/property_map.cc properties/property_table.cc properties/security.cc

@@ -22,7 +22,9 @@ Reloader::Reloader(ResolvedConfig& config, net::Loop& loop, const std::unique_pt
                                  .interval_ms = config_.config.file_check_interval_ms};
         parts.run_elsewhere = std::bind_front(&Reloader::run_in_background, this);
         parts.paths = [this, index] { return group_at(index).paths; };
-        parts.load = [this, index] { return load(group_at(index)); };
+        parts.load = [this, index] {
+            return server_->reload_files(config_.config, group_at(index));
+        };
         parts.on_result = [this, name = group.name](const Status& status) {
             if (status) log(LogLevel::kInfo, fmt::format("the current {} are now in effect", name));
             remember_acl_file();
@@ -42,12 +44,6 @@ void Reloader::on_started() {
 
 SecurityFileGroup Reloader::group_at(std::size_t index) const {
     return security_file_groups(config_.config).at(index);
-}
-
-Status Reloader::load(const SecurityFileGroup& group) {
-    if (group.is_for_clients()) return server_->secure_clients(config_.config);
-    WALRUS_RETURN_IF_ERROR(check_peer_files(config_.config));
-    return server_->renew_certificates();
 }
 
 void Reloader::on_sighup(const Result<ResolvedConfig>& read) {

@@ -34,8 +34,6 @@ public:
 private:
     // Returns the group of files that `watchers_[index]` watches, with its current paths.
     SecurityFileGroup group_at(std::size_t index) const;
-    // Validates the files of one group and puts them into effect.
-    Status load(const SecurityFileGroup& group);
     // Applies the client security settings of `wanted` together with all the files that they name.
     // If that fails, nothing changes, and `wanted` is reset to the settings in effect.
     Status reload_client_security(Config& wanted);

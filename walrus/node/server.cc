@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <iterator>
 #include <optional>
 #include <set>
 #include <utility>
@@ -21,7 +22,7 @@
 #include "walrus/node/advertised_addresses.h"
 #include "walrus/node/cluster/client_fence.h"
 #include "walrus/node/cluster/open_storage.h"
-#include "walrus/node/config/door_settings.h"
+#include "walrus/node/config/client_security.h"
 #include "walrus/node/config/group_settings.h"
 #include "walrus/node/config/kafka_options.h"
 #include "walrus/node/config/listener_security.h"
@@ -72,8 +73,8 @@ public:
     ClusterStorage& storage() override { return *storage_; }
     kafka::KafkaService& kafka_service() override { return *kafka_; }
     TextService& text_service() override { return *text_; }
-    Status renew_certificates() override { return storage_->renew_certificates(); }
     Status secure_clients(const Config& config) override;
+    Status reload_files(const Config& config, const SecurityFileGroup& group) override;
     void shut_down(std::function<void(Status)> done) override;
 
 private:
@@ -82,6 +83,8 @@ private:
     Result<OpenPort> open_kafka_door(net::ServerOptions options, const kafka::Listener* listener);
     void advertise();
     Result<OpenPort> open_door(net::ServerOptions options, net::HandlerFactory make_handler);
+    // Puts `security` into effect, unless it is an error or a listener rejects its TLS settings.
+    Status apply(const Config& config, Result<ClientSecurity> security);
     void admit(const kafka::Admission& admission, const OAuthConfig& oauth);
     void set_rules(std::shared_ptr<const Rules> rules);
     // Returns the security warnings that apply now, and logs those that are new.
@@ -132,10 +135,9 @@ private:
     std::optional<broker::Expiry> expiry_;
     std::unique_ptr<TextService> text_;
     std::unique_ptr<kafka::KafkaService> kafka_;
-    net::ServerTls client_tls_;
+    ClientSecurity security_;
     std::vector<net::ServerTls> listener_tls_;  // It has an entry for each of doors_.
-    kafka::Admission admission_;
-    SecurityWarnings config_warnings_;  // These change only with a reload.
+    SecurityWarnings config_warnings_;          // These change only with a reload.
     SecurityWarnings warnings_;
     LimitWarnings limit_warnings_;
     std::vector<std::unique_ptr<net::FrameServer>> doors_;
@@ -186,19 +188,12 @@ Status NodeServer::open_doors() {
     options.memory = memory_.budget();
     options.max_connections = config_.max_connections;
     options.idle_timeout_ms = config_.idle_timeout_ms;
-    auto tls = load_client_tls(config_);
-    if (!tls) return tls.error();
-    options.tls = client_tls_ = *std::move(tls);
-    auto admission = load_admission(config_, tokens_, random_);
-    if (!admission) return admission.error();
-    admission_ = *std::move(admission);
-    auto mapper = PrincipalMapper::parse(config_.ssl_principal_mapping_rules);
-    if (!mapper) return mapper.error();
-    guard_.set_mapper(*std::move(mapper));
-    auto rules =
-        load_rules(config_, only_checks_ ? IneffectiveAcls::kReject : IneffectiveAcls::kLog);
-    if (!rules) return rules.error();
-    set_rules(*std::move(rules));
+    auto security = load_client_security(config_, tokens_, random_);
+    if (!security) return security.error();
+    security_ = *std::move(security);
+    options.tls = security_.tls;
+    guard_.set_mapper(security_.admin.mapper);
+    set_rules(security_.rules);
     if (config_.client_port) {
         options.name = "client";
         options.host = config_.client_host;
@@ -237,9 +232,7 @@ Status NodeServer::open_kafka_doors(net::ServerOptions options) {
         options.name = "kafka-" + each.name;
         options.host = each.host;
         options.port = each.port;
-        auto tls = load_listener_tls(each);
-        if (!tls) return tls.error();
-        options.tls = *std::move(tls);
+        options.tls = security_.listener_tls.at(doors_.size() - first_listener_);
         const auto port = open_kafka_door(options, &each);
         if (!port) return port.error();
         if (ports_.kafka.port == 0) ports_.kafka = *port;
@@ -289,26 +282,20 @@ Result<OpenPort> NodeServer::open_door(net::ServerOptions options,
 }
 
 Status NodeServer::secure_clients(const Config& config) {
-    auto tls = load_client_tls(config);
-    if (!tls) return tls.error();
-    const auto admission = load_admission(config, tokens_, random_);
-    if (!admission) return admission.error();
-    const auto access = load_admin_access(config, *tls);
-    if (!access) return access.error();
-    auto mapper = PrincipalMapper::parse(config.ssl_principal_mapping_rules);
-    if (!mapper) return mapper.error();
-    auto rules = load_rules(config, IneffectiveAcls::kReject);
-    if (!rules) return rules.error();
-    const auto listeners = configured_listeners(config);
-    if (!listeners)
-        return Error{Errc::kInvalidArgument,
-                     listeners.error().message + "; changing a listener requires a restart"};
-    std::vector<net::ServerTls> listener_tls(first_listener_, *tls);
-    for (const kafka::Listener& each : *listeners) {
-        auto loaded = load_listener_tls(each);
-        if (!loaded) return loaded.error();
-        listener_tls.push_back(*std::move(loaded));
-    }
+    return apply(config, load_client_security(config, tokens_, random_));
+}
+
+Status NodeServer::reload_files(const Config& config, const SecurityFileGroup& group) {
+    if (group.is_for_clients())
+        return apply(config, with_reloaded_files(security_, config, group, random_));
+    WALRUS_RETURN_IF_ERROR(check_peer_files(config));
+    return storage_->renew_certificates();
+}
+
+Status NodeServer::apply(const Config& config, Result<ClientSecurity> security) {
+    if (!security) return security.error();
+    std::vector<net::ServerTls> listener_tls(first_listener_, security->tls);
+    std::ranges::copy(security->listener_tls, std::back_inserter(listener_tls));
     for (std::size_t door = 0; door < doors_.size(); ++door) {
         const Status taken = doors_[door]->set_tls(listener_tls.at(door));
         if (taken) continue;
@@ -316,12 +303,12 @@ Status NodeServer::secure_clients(const Config& config) {
             WALRUS_ASSERT(doors_[other]->set_tls(listener_tls_[other]));
         return taken;
     }
-    client_tls_ = *std::move(tls);
     listener_tls_ = std::move(listener_tls);
-    admit(*admission, config.oauth);
-    guard_.set_mapper(*std::move(mapper));
-    set_rules(*std::move(rules));
-    if (admin_ != nullptr) admin_->set_access(*access, AllowedHosts(config));
+    security_ = *std::move(security);
+    admit(security_.admission, config.oauth);
+    guard_.set_mapper(security_.admin.mapper);
+    if (security_.rules != guard_.file_rules()) set_rules(security_.rules);
+    if (admin_ != nullptr) admin_->set_access(security_.admin, AllowedHosts(config));
     return {};
 }
 
@@ -378,9 +365,7 @@ Status NodeServer::open_admin() {
                                             memory_.fixed().admin_buffer_bytes);
     if (!admin) return admin.error();
     admin_ = *std::move(admin);
-    auto access = load_admin_access(config_, client_tls_);
-    if (!access) return access.error();
-    admin_->set_access(*std::move(access), AllowedHosts(config_));
+    admin_->set_access(security_.admin, AllowedHosts(config_));
     ports_.admin = {config_.admin_host, admin_->port()};
     return {};
 }
@@ -428,7 +413,7 @@ void NodeServer::serve() {
     options.disk_space = [this](const std::string& path) { return platform_.disk_space(path); };
     platform_.tuning().kafka(options);
     kafka_ = std::make_unique<kafka::KafkaService>(std::move(parts), std::move(options));
-    admit(admission_, config_.oauth);
+    admit(security_.admission, config_.oauth);
     admin_source_.kafka = kafka_.get();
     admin_source_.tokens = &tokens_;
     admin_source_.loop = &loop_;

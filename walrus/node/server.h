@@ -14,6 +14,7 @@ namespace walrus::node {
 
 class ClusterStorage;
 class TextService;
+struct SecurityFileGroup;
 namespace kafka {
 class KafkaService;
 }  // namespace kafka
@@ -65,12 +66,13 @@ public:
     // `reload_problems` say why changed security files are not in effect.
     virtual void show_config(const ResolvedConfig& config,
                              std::span<const std::string> reload_problems) = 0;
-    // As ClusterStorage has it.
-    virtual Status renew_certificates() = 0;
     // Takes over what door_settings.h knows of `config` and reads those files
     // again: TLS for new connections, users for who has not logged in.  kInvalidArgument: they
     // cannot be used, and everything stays as it was.
     virtual Status secure_clients(const Config& config) = 0;
+    // Reads one group of files again, and leaves all others as they are.  `config` must have the
+    // settings that are in effect.  After an error, nothing has changed.
+    virtual Status reload_files(const Config& config, const SecurityFileGroup& group) = 0;
 
     // Takes nothing new, answers what is in hand, for shutdown_timeout_ms at
     // most; then syncs and closes the storage and calls `done` with what came of

@@ -66,7 +66,7 @@ Result<kafka::Admission> load_admission(const Config& config, const oauth::Token
     return admission;
 }
 
-Result<std::shared_ptr<const Rules>> load_rules(const Config& config, IneffectiveAcls) {
+Result<std::shared_ptr<const Rules>> load_rules(const Config& config) {
     if (!config.has_authorization()) return std::shared_ptr<const Rules>();
     Result<WatchedFile> file = WatchedFile();
     if (!config.client_rules.empty()) {

@@ -25,12 +25,9 @@ Status load_jaas_users(const Config& config, Random& random, kafka::Admission& a
 Result<kafka::Admission> load_admission(const Config& config, const oauth::TokenVerifier& tokens,
                                         Random& random);
 
-enum class IneffectiveAcls : std::uint8_t { kReject, kLog };  // Both reject.
-
 // Loads the ACL file.  Returns null if authorization is off, which allows every request.  Fails
 // with kInvalidArgument if the file cannot be used or was cut short, or as Rules::parse() does.
-Result<std::shared_ptr<const Rules>> load_rules(const Config& config,
-                                                IneffectiveAcls = IneffectiveAcls::kReject);
+Result<std::shared_ptr<const Rules>> load_rules(const Config& config);
 
 // Clients can prove who they are.
 bool knows_clients(const Config& config);

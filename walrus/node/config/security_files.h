@@ -2,7 +2,8 @@
 //
 // A start, --check-config, SIGHUP and the file watcher all use the same load function for a file,
 // and each load function reads its file through this header.  All four therefore accept the same
-// files.  To add a file, give it a load function, a Kind, and a row in security_file_groups().
+// files.  To add a file, give it a load function, a Kind, a row in security_file_groups(), and a
+// case in client_security.cc.  Server::reload_files() handles the files of peers.
 #pragma once
 
 #include <cstddef>
@@ -33,7 +34,7 @@ struct SecurityFileGroup {
     std::vector<std::string> paths;  // It is empty if the settings name none of the files.
     std::size_t listener = 0;        // For kListenerTls, the position in kafka_listeners.
 
-    // Returns true if Server::secure_clients() loads the group.
+    // Returns true if the group is a part of ClientSecurity.
     bool is_for_clients() const { return kind != Kind::kPeerTls; }
 };
 

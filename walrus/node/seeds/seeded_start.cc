@@ -20,8 +20,7 @@ namespace walrus::node {
 namespace {
 
 // Finds mistakes that would otherwise remain hidden for as long as a seed is missing.
-Status check_before_waiting(ResolvedConfig resolved) {
-    resolved.config.client_rules.clear();  // The check is stricter about ACLs than a start.
+Status check_before_waiting(const ResolvedConfig& resolved) {
     SystemPlatform platform;
     return Server::check(resolved, platform);
 }

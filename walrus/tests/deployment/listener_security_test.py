@@ -2,6 +2,7 @@
 
 import os
 import shutil
+import signal
 import ssl
 import struct
 import subprocess
@@ -14,7 +15,7 @@ from lib.kafka_wire import METADATA, Answer, Wire, metadata, text
 from lib.one_and_three import SMALL, run_tests
 from lib.ports import free_port
 from lib.waiting import until
-from lib.walrusd_process import Walrusd, run_walrusd
+from lib.walrusd_process import ANY_PORTS, Walrusd, run_walrusd
 
 SASL_HANDSHAKE, SASL_AUTHENTICATE = 17, 36
 ILLEGAL_SASL_STATE, TOPIC_AUTHORIZATION_FAILED = 34, 29
@@ -156,6 +157,28 @@ class ListenerSecurity(unittest.TestCase):
         self.server.wait_for_log("previous security files stay in effect", "has expired")
         self.assertTrue(self.serves("people", self.partners, user="bob"))
         self.assertNotIn("SIGHUP:", self.server.log())
+
+    def test_rejected_files_stay_rejected_and_hold_back_no_other(self):
+        self.start()
+        until("the copy", lambda: list(self.server.data_dir.glob("*/accepted-acl-file")))
+        (self.files / "acls").write_text("super ali")
+        self.publish(self.partners, days=0)
+        (self.files / "users").write_text((user_line("alice") + user_line("bob")).strip())
+        until("the user", lambda: self.serves("proxied", user="bob"), interval_s=0.2)
+        self.server.send_signal(signal.SIGHUP)
+        self.server.wait_for_log("SIGHUP: reloaded the users of users_file")
+        self.assertTrue(self.serves("people", self.public, user="alice"))
+        client = self.connect("proxied")
+        self.assertTrue(authenticates(client, "alice"))
+        self.assertNotEqual(client.topic_error(b"orders", False), TOPIC_AUTHORIZATION_FAILED)
+        self.publish(self.partners)
+        until("the certificate", lambda: self.serves("people", self.partners, user="alice"),
+              interval_s=0.2)
+        self.server.end()
+        flags = (*self.flags, *ANY_PORTS, f"--data-dir={self.server.data_dir}")
+        for done in (run_walrusd("--check-config", *flags), run_walrusd(*flags)):
+            self.assertEqual(done.returncode, 78)
+            self.assertIn("was cut short", done.stderr)
 
 
 if __name__ == "__main__":
