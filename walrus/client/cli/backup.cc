@@ -13,7 +13,6 @@
 #include "walrus/client/backup/restore.h"
 #include "walrus/client/backup/store.h"
 #include "walrus/client/backup/take.h"
-#include "walrus/client/cli/acl_enforcement.h"
 #include "walrus/client/cli/copy_options.h"
 #include "walrus/client/cli/print.h"
 #include "walrus/client/cli/shared_cursors.h"
@@ -288,18 +287,12 @@ ExitCode restore_backup(const Context& context, const BackupArguments& arguments
     const auto nodes = KafkaNodes::open(*options);
     if (!nodes) return context.fail(nodes.error());
     Told told(context, "restore");
-    std::optional<bool> acls_enforced;  // Unset if no ACLs are restored.
-    const auto check_access = [&](const backup::Manifest& manifest) -> Status {
+    const auto check_access = [&](const backup::Manifest&) -> Status {
         WALRUS_RETURN_IF_ERROR(
             access_status(context.get(kAccessPage),
                           "; restoring the backup's users, ACLs and quotas requires access to the "
                           "admin API (--admin), or pass --without-users to skip them"));
-        WALRUS_RETURN_IF_ERROR(check_same_cluster(context, **nodes));
-        if (!backup::has_acls(manifest)) return {};
-        const std::vector<std::string> warnings = acl_enforcement_warnings(**nodes);
-        for (const std::string& warning : warnings) told.observer().warn(warning);
-        acls_enforced = warnings.empty();
-        return {};
+        return check_same_cluster(context, **nodes);
     };
     const backup::RestoreOptions chosen{
         .number = arguments.number,
@@ -325,7 +318,7 @@ ExitCode restore_backup(const Context& context, const BackupArguments& arguments
     if (!restored) return context.fail(restored.error());
     if (context.json()) {
         Json json = summary_json(*restored);
-        if (acls_enforced) json["acls_enforced"] = *acls_enforced;
+        if (backup::has_acls(*restored)) json["acls_enforced"] = true;
         json["notes"] = told.notes();
         print_json(context, json);
     } else {
@@ -333,10 +326,7 @@ ExitCode restore_backup(const Context& context, const BackupArguments& arguments
         std::cout << fmt::format(
             "restored backup {} of {}: {} topics, {} groups, {} records ({:.1f} MiB){}\n",
             restored->number, utc(restored->taken_ms), restored->topics.size(), totals.groups,
-            totals.records, static_cast<double>(totals.bytes) / (1 << 20),
-            acls_enforced.value_or(true)
-                ? users_text(*restored)
-                : "; with users, ACLs and quotas, but the ACLs are NOT enforced on every broker");
+            totals.records, static_cast<double>(totals.bytes) / (1 << 20), users_text(*restored));
     }
     return context.finish();
 }
@@ -402,7 +392,7 @@ void add_backup(CLI::App& app, Context& context) {
         "Records keep their offsets, so consumer groups resume where they stopped. If any of the\n"
         "topics already exists, nothing is changed. To resume an interrupted restore, run the "
         "same\n"
-        "command again. A warning names each broker that does not enforce the restored ACLs.");
+        "command again. If the source had authorization on, every broker must have it on.");
     restoring->add_option("directory", arguments->directory, "Backup directory")->required();
     restoring
         ->add_option(
@@ -416,8 +406,9 @@ void add_backup(CLI::App& app, Context& context) {
         ->check(CLI::PositiveNumber);
     restoring->add_flag("--without-cursors", arguments->without_cursors,
                         "Do not restore the text protocol's shared cursors");
-    restoring->add_flag("--without-users", arguments->without_users,
-                        "Do not restore users, ACLs and quotas");
+    restoring->add_flag(
+        "--without-users", arguments->without_users,
+        "Do not restore users, ACLs and quotas, and accept brokers without authorization");
     add_retention_option(*restoring, arguments->retention,
                          "extend, but in a backup of Walrus, retention.ms counts from the restore");
     add_factor_option(*restoring, arguments->max_replication_factor);

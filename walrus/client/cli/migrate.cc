@@ -347,7 +347,8 @@ void add_migrate(CLI::App& app, Context& context) {
     add_rate_option(*command, options.bytes_per_s);
     add_retention_option(*command, arguments->retention, "extend");
     add_factor_option(*command, options.max_replication_factor);
-    command->add_flag("--without-acls", options.without_acls, "Do not copy ACLs");
+    command->add_flag("--without-acls", options.without_acls,
+                      "Do not copy ACLs, and accept brokers without authorization");
     command->add_flag("--without-users", options.without_users,
                       "Continue even if Walrus lacks SCRAM users or quotas of the source");
     command->add_flag(
