@@ -10,6 +10,7 @@
 #include <cerrno>
 
 #include "walrus/base/assert.h"
+#include "walrus/net/socket_address.h"
 
 namespace walrus::net {
 namespace {
@@ -66,7 +67,7 @@ std::string StreamSocket::peer_host() const {
     auto size = static_cast<socklen_t>(peer.capacity());
     if (::getpeername(fd_, peer.data(), &size) != 0) return {};
     peer.resize(size);
-    return peer.address().to_string();
+    return unmapped_address(peer.address().to_string());
 }
 
 void StreamSocket::close() {

@@ -18,6 +18,7 @@
 #include "walrus/base/clock.h"
 #include "walrus/base/thread_name.h"
 #include "walrus/net/frame_server.h"
+#include "walrus/net/socket_address.h"
 
 namespace walrus::node {
 namespace {
@@ -92,7 +93,7 @@ Result<std::uint16_t> HttpListener::open(const std::string& host, std::uint16_t 
     hints.ai_socktype = SOCK_STREAM;
     addrinfo* addresses = nullptr;
     bool is_in_use = false;
-    if (::getaddrinfo(host.empty() ? nullptr : host.c_str(), std::to_string(port).c_str(), &hints,
+    if (::getaddrinfo(net::host_to_bind(host).c_str(), std::to_string(port).c_str(), &hints,
                       &addresses) == 0) {
         for (const addrinfo* each = addresses; each != nullptr; each = each->ai_next) {
             listen_fd_ = listening_socket(*each);
@@ -232,8 +233,8 @@ void HttpListener::accept_connections() {
         std::unique_lock lock(mutex_);
         auto tls = tls_;
         lock.unlock();
-        connections_.push_back(
-            std::make_unique<HttpConnection>(socket, peer.data(), std::move(tls), monotonic_ms()));
+        connections_.push_back(std::make_unique<HttpConnection>(
+            socket, net::unmapped_address(peer.data()), std::move(tls), monotonic_ms()));
         open_connections_ = connections_.size();
         advance(*connections_.back());
         if (connections_.back()->is_closed()) remove_closed();
