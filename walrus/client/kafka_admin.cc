@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <map>
+#include <thread>
 
 #include "walrus/client/kafka_admin_parts.h"
 
@@ -288,9 +290,20 @@ Result<std::vector<PartitionOffsets>> KafkaAdmin::offsets(const TopicInfo& topic
     for (const PartitionInfo& partition : topic.partitions) {
         PartitionOffsets& of = offsets.emplace_back();
         of.partition = partition.id;
-        const auto code =
-            rd_kafka_query_watermark_offsets(parts_->handle.get(), topic.name.c_str(), partition.id,
-                                             &of.start, &of.end, parts_->timeout_ms());
+        const auto query = [&] {
+            return rd_kafka_query_watermark_offsets(parts_->handle.get(), topic.name.c_str(),
+                                                    partition.id, &of.start, &of.end,
+                                                    parts_->timeout_ms());
+        };
+        // librdkafka refreshes its metadata after a change of the leader, but does not try again.
+        constexpr int kRetryMs = 100;
+        auto code = query();
+        for (int waited_ms = 0;
+             code == RD_KAFKA_RESP_ERR_NOT_LEADER_FOR_PARTITION && waited_ms < parts_->timeout_ms();
+             waited_ms += kRetryMs) {
+            std::this_thread::sleep_for(std::chrono::milliseconds(kRetryMs));
+            code = query();
+        }
         if (code != RD_KAFKA_RESP_ERR_NO_ERROR)
             return rd_error(code, "cannot read the offsets of topic " + topic.name + " partition " +
                                       std::to_string(partition.id));

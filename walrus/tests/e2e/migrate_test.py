@@ -575,7 +575,7 @@ class DifferentBrokers(TwoClusters):
         report = self.backup("--allow-incomplete")
         self.assertEqual(report["topics"], ["t"])
         self.assertIn("the topics pay*", report["omissions"][0])
-        self.migrate("--cut-over", "--topics=t")
+        self.migrate("--cut-over", "--topics=t", "--without-acls")
 
     def test_keys_whose_tombstones_expired_during_a_pause_do_not_come_back(self):
         def write(key, value):
