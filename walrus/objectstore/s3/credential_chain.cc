@@ -113,6 +113,14 @@ Result<Credentials> CredentialChain::load() {
         return checked({key, config_.variable("AWS_SECRET_ACCESS_KEY"),
                         config_.variable("AWS_SESSION_TOKEN"), UINT64_MAX,
                         "the environment variable AWS_ACCESS_KEY_ID"});
+    if (!config_.variable("AWS_ACCESS_KEY_ID_FILE").empty()) {
+        const auto read = [this](const char* name) {
+            return config_.read_token(config_.variable(name)).value_or("");
+        };
+        return checked({read("AWS_ACCESS_KEY_ID_FILE"), read("AWS_SECRET_ACCESS_KEY_FILE"),
+                        read("AWS_SESSION_TOKEN_FILE"), UINT64_MAX,
+                        "the files of AWS_ACCESS_KEY_ID_FILE and AWS_SECRET_ACCESS_KEY_FILE"});
+    }
     if (const std::string file = config_.variable("AWS_WEB_IDENTITY_TOKEN_FILE"); !file.empty())
         return from_web_identity(file);
     http::Fields profile = config_.profile();

@@ -139,6 +139,11 @@ class Signatures(ServerCase):
             request.headers["x-amz-server-side-encryption-aws-kms-key-id"]
             for request, _ in self.mock.requests])
 
+    def test_keys_in_the_files_of_a_mounted_secret(self) -> None:
+        files = {f"{name}_FILE": self.write(name, f"{value}\n") for name, value in KEYS.items()}
+        self.assert_signs_with(Credentials(*KEYS.values()), "eu-west-1", AWS_REGION="eu-west-1",
+                               AWS_SESSION_TOKEN_FILE=f"{self.directory}/absent", **files)
+
     def test_a_profile_in_files_that_an_editor_on_windows_saved(self) -> None:
         keys = ("\ufeff[default]\r\naws_access_key_id=other\r\naws_secret_access_key=other\r\n"
                 "; comment\r\n[prod]\r\naws_access_key_id = id\r\naws_secret_access_key = se=t\r\n")
