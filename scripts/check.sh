@@ -424,7 +424,7 @@ run_step() {
             ;;
         upgrade)
             build gate walrusd walrus-cli && WALRUSD_PREVIOUS=$(prepare upgrade) \
-                run_tests upgrade gate -R '^e2e\.(rolling_upgrade|refilling_disk)_test$'
+                run_tests upgrade gate -R '^e2e\.((rolling|secured)_upgrade|refilling_disk)_test$'
             ;;
         sanitized) run_tests sanitized dev -L '^e2e$' -E "$slow_when_sanitized" ;;
         threads) build gate walrus-cli && run_tests threads threads ;;

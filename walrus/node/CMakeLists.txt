@@ -18,6 +18,7 @@ walrus_room(node
           cluster/upgrade/lone_catalogue.cc cluster/upgrade/lone_node.cc
           cluster/upgrade/lone_producers.cc cluster/member_metrics.cc cluster/member_pages.cc
           cluster/open_storage.cc cluster/operations.cc cluster/peer_options.cc
+          cluster/peer_authentication.cc config/peer_credentials.cc
           cluster/client_fence.cc cluster/rack_check.cc cluster/repair_progress.cc
           cluster/scrub_report.cc
           cluster/stop_check.cc cluster/trace_page.cc cluster/version_admin.cc

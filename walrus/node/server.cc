@@ -17,6 +17,7 @@
 #include "walrus/broker/timed_env.h"
 #include "walrus/net/frame_server.h"
 #include "walrus/net/tls/tls_hello.h"
+#include "walrus/node/access/access_state.h"
 #include "walrus/node/admin/admin_server.h"
 #include "walrus/node/admin/limit_usage.h"
 #include "walrus/node/advertised_addresses.h"
@@ -289,11 +290,18 @@ Status NodeServer::reload_files(const Config& config, const SecurityFileGroup& g
     if (group.is_for_clients())
         return apply(config, with_reloaded_files(security_, config, group, random_));
     WALRUS_RETURN_IF_ERROR(check_peer_files(config));
+    WALRUS_RETURN_IF_ERROR(apply(config, with_reloaded_files(security_, config, group, random_)));
     return storage_->renew_certificates();
 }
 
 Status NodeServer::apply(const Config& config, Result<ClientSecurity> security) {
     if (!security) return security.error();
+    if (security->rules == nullptr && security_.rules != nullptr &&
+        !guard_.stored()->acls.all().empty())
+        return Error{
+            Errc::kInvalidArgument,
+            "cannot turn authorization off while the cluster stores ACLs; remove them first"};
+    WALRUS_RETURN_IF_ERROR(storage_->peer_authentication().use(security->cluster_secret));
     std::vector<net::ServerTls> listener_tls(first_listener_, security->tls);
     std::ranges::copy(security->listener_tls, std::back_inserter(listener_tls));
     for (std::size_t door = 0; door < doors_.size(); ++door) {
@@ -315,7 +323,6 @@ Status NodeServer::apply(const Config& config, Result<ClientSecurity> security) 
 void NodeServer::admit(const kafka::Admission& admission, const OAuthConfig& oauth) {
     tokens_.configure(token_rules(oauth), key_sources(oauth), config_.node_dir());
     kafka_->admit(admission);
-    guard_.set_has_logins(admission.has_sasl());
     text_->admit_certified_only(admission.is_required);
     std::set<std::string> file_users;
     if (admission.users != nullptr) {
@@ -353,6 +360,8 @@ const SecurityWarnings& NodeServer::update_warnings() {
     SecurityWarnings current = access_warnings(guard_);
     current.insert(current.begin(), config_warnings_.begin(), config_warnings_.end());
     for (SecurityWarning& warning : key_warnings(tokens_)) current.push_back(std::move(warning));
+    if (std::string open = storage_->peer_authentication().describe_transition(); !open.empty())
+        current.push_back(transition_warning(std::move(open)));
     for (const SecurityWarning& warning : current)
         if (std::ranges::find(warnings_, warning) == warnings_.end())
             log(LogLevel::kWarn, warning.message);
@@ -386,6 +395,7 @@ StorageParts NodeServer::storage_parts() {
     };
     // The other loops see changed ACLs, users and quotas only after the main loop has read them.
     parts.metadata_applied = [this] { guard_.catch_up(); };
+    parts.cluster_secret = security_.cluster_secret;
     parts.failed = events_.failed;
     parts.only_checks = only_checks_;
     return parts;
@@ -399,6 +409,9 @@ Status NodeServer::open_storage() {
 }
 
 void NodeServer::serve() {
+    guard_.on_stored_acls([this](bool exist) {
+        if (admin_ != nullptr) admin_->set_has_stored_acls(exist);
+    });
     guard_.follow(*storage_->broker().notebook());
     expiry_.emplace(storage_->broker(), loop_, config_.retention_check_interval_ms);
     HandlerParts used{&storage_->broker(), &storage_->broker(), &loop_};
@@ -448,14 +461,15 @@ std::string NodeServer::startup_obstacle() const {
     std::string reason = storage_->not_ready();
     if (reason.empty() && storage_->cluster_member().awaits_promotion())
         return "this broker is waiting for the controller to make it a voter";
-    return reason;
+    return reason.empty() ? guard_.unenforced_acls() : reason;
 }
 
 Status NodeServer::accept_clients() {
     for (const auto& door : doors_) WALRUS_RETURN_IF_ERROR(door->start_accepting());
     has_accepted_clients_ = true;
     fence_.emplace(ClientFence::Parts{platform_, storage_->cluster_member(), storage_->transport(),
-                                      doors_, config_.broker_session_timeout_ms});
+                                      doors_, config_.broker_session_timeout_ms,
+                                      [this] { return guard_.unenforced_acls(); }});
     return {};
 }
 

@@ -9,6 +9,7 @@
 
 #include "walrus/base/result.h"
 #include "walrus/env/env.h"
+#include "walrus/net/peers/cluster_secret.h"
 #include "walrus/node/config/config.h"
 #include "walrus/node/memory/memory_plan.h"
 #include "walrus/node/platform/platform.h"
@@ -31,6 +32,7 @@ struct StorageParts {
     std::string text_address = {};
     std::string kafka_address = {};
     std::uint16_t kafka_port = 0;
+    net::ClusterSecretPtr cluster_secret = {};  // It is null if the peers need none.
     // This node begins or ends to coordinate groups.
     std::function<void()> coordinator_changed = {};
     std::function<void()> metadata_applied = {};  // As in ClusterBrokerOptions.

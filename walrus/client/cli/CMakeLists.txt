@@ -1,6 +1,6 @@
 # The verbs, apart from main(), so that tests reach their parts.
 add_library(walrus_client_cli STATIC
-  acl_enforcement.cc acls.cc admin_http.cc backup.cc cluster/balance.cc cli.cc cluster/cluster.cc
+  acls.cc admin_http.cc backup.cc cluster/balance.cc cli.cc cluster/cluster.cc
   migrate.cc
   cluster/cluster_operate.cc cluster/cluster_version.cc completion_script.cc completions.cc
   consume.cc context.cc

@@ -7,7 +7,6 @@
 #include <sstream>
 #include <tuple>
 
-#include "walrus/client/cli/acl_enforcement.h"
 #include "walrus/client/cli/cluster/cluster_request.h"
 #include "walrus/client/cli/print.h"
 #include "walrus/client/cli/verbs.h"
@@ -134,17 +133,6 @@ ExitCode print_acls(const Context& context, const std::vector<AclCreation>& acls
     return context.finish();
 }
 
-// Warns about each broker that does not enforce the ACLs that were just printed.
-void warn_if_not_enforced(const Context& context) {
-    const auto options = context.kafka_options();
-    if (!options) return;
-    const auto nodes = KafkaNodes::open(*options);
-    if (!nodes)
-        return context.warn(fmt::format("cannot check whether the brokers enforce ACLs: {}",
-                                        nodes.error().message));
-    for (const std::string& warning : acl_enforcement_warnings(**nodes)) context.warn(warning);
-}
-
 ExitCode list_acls(const Context& context) {
     const DescribeAclsRequest request{{.pattern_type = PatternType::kAny}};
     const auto answer = ask_cluster<DescribeAclsResponse>(context, request, "cannot list ACLs");
@@ -158,7 +146,6 @@ ExitCode list_acls(const Context& context) {
                         acl.entry.operation, acl.resource_type, acl.resource_name,
                         acl.pattern_type);
     });
-    warn_if_not_enforced(context);
     return print_acls(context, acls);
 }
 
@@ -166,7 +153,6 @@ ExitCode create_acls(const Context& context, const std::vector<AclCreation>& acl
     const auto answer =
         ask_cluster<CreateAclsResponse>(context, CreateAclsRequest{acls}, "cannot add the ACL");
     if (!answer) return context.fail(answer.error());
-    warn_if_not_enforced(context);
     return print_acls(context, acls);
 }
 
@@ -203,7 +189,7 @@ void add_acls(CLI::App& app, Context& context) {
             "  walrus-cli acls list -o json\n\n"
             "The columns are the permission (RULE), principal (WHO), operation (WHAT), resource "
             "(ON) and\n"
-            "client address (FROM). A warning names each broker that does not enforce ACLs.")
+            "client address (FROM).")
         ->callback([&context] { context.work = [&context] { return list_acls(context); }; });
     const auto arguments = std::make_shared<AclArguments>();
     const auto add = [&](const std::string& name, const char* about, auto change) {

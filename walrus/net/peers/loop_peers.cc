@@ -147,7 +147,11 @@ void LoopPeers::post_accepted(PeerVisitor& visitor, std::uint8_t slot) {
 }
 
 void LoopPeers::post_tls(std::shared_ptr<const TlsContext> tls) {
-    post([this, tls = std::move(tls)] { context_->tls = tls; });
+    post([this, tls = std::move(tls)] { context_->dial_tls = tls; });
+}
+
+void LoopPeers::post_secret_policy(SecretPolicy policy) {
+    post([this, policy = std::move(policy)] { context_->options.secret_policy = policy; });
 }
 
 void LoopPeers::post_close_accepted(PeerId peer) {

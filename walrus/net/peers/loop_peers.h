@@ -50,8 +50,9 @@ public:
     void post_address(const PeerContext& main, PeerId peer, std::string address);
     // Takes over the connection of `visitor`, in place of an earlier one in that peer's slot.
     void post_accepted(PeerVisitor& visitor, std::uint8_t slot);
-    // Makes new connections use these certificates.
+    // Makes new outgoing connections use these certificates.
     void post_tls(std::shared_ptr<const TlsContext> tls);
+    void post_secret_policy(SecretPolicy policy);
     void post_close_accepted(PeerId peer);
     PeerStats stats() const;
 

@@ -24,6 +24,7 @@ protected:
         options.silence_ms = 600'000;
         options.loops = threads_.loops();
         options.loops.resize(count);
+        options.secret_policy.secret = secret_;
         if (has_tls) options.tls = authority_.issue();
         listen(id, options);
         for (LoopPeers* const peers : loop_peers(id))
@@ -67,6 +68,8 @@ protected:
         EXPECT_EQ(stats(1).disconnects, 0U);
     }
 
+    ClusterSecretPtr secret_;
+
 private:
     TestAuthority authority_{"loops"};
     IoLoops threads_{3};
@@ -78,6 +81,11 @@ TEST_F(LoopPeersTest, FramesOfAnySizeArriveInOrder) {
 
 TEST_F(LoopPeersTest, FramesOfAnySizeArriveInOrderWithTls) {
     expect_random_frames_to_arrive(true);
+}
+
+TEST_F(LoopPeersTest, FramesOfAnySizeArriveInOrderWithAClusterSecret) {
+    secret_ = ClusterSecret::make_private();
+    expect_random_frames_to_arrive(false);
 }
 
 TEST_F(LoopPeersTest, APeerWithOneLoopReceivesOnThatLoop) {

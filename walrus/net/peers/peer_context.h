@@ -21,8 +21,9 @@ struct PeerContext {
     Random& random;
     PeerTransportOptions options;
     std::uint64_t incarnation = 0;
-    std::shared_ptr<const TlsContext> tls = {};  // Null: plain TCP.
-    std::unique_ptr<Resolver> resolver = {};     // Null once the transport is gone.
+    std::shared_ptr<const TlsContext> tls = {};       // Null: plain TCP.
+    std::shared_ptr<const TlsContext> dial_tls = {};  // For outgoing connections.
+    std::unique_ptr<Resolver> resolver = {};          // Null once the transport is gone.
 
     std::uint64_t cluster = 0;  // 0: no identity yet.
     PeerId self = 0;

@@ -55,7 +55,7 @@ std::optional<PeerFrame> decode_peer_frame(Bytes frame) {
     if (load_le<std::uint32_t>(frame.data()) != crc32c(frame.subspan(kCrcBytes)))
         return std::nullopt;
     const auto kind = static_cast<PeerFrameKind>(frame[kCrcBytes]);
-    if (kind < PeerFrameKind::kHello || kind > PeerFrameKind::kControlHello) return std::nullopt;
+    if (kind < PeerFrameKind::kHello || kind > PeerFrameKind::kSecret) return std::nullopt;
     return PeerFrame{.kind = kind,
                      .channel = static_cast<std::uint8_t>(frame[kCrcBytes + 1]),
                      .payload = as_text(frame.subspan(kHead))};
@@ -138,6 +138,7 @@ std::string_view refusal_name(PeerRefusalReason reason) {
         case PeerRefusalReason::kNotReady: return "this broker does not belong to a cluster yet";
         case PeerRefusalReason::kTooManyPeers: return "there are too many peers";
         case PeerRefusalReason::kNoSuchQuestion: return "this broker does not accept peer requests";
+        case PeerRefusalReason::kUnauthenticated: return "it has not proved the cluster secret";
     }
     return "unknown reason";
 }
@@ -172,6 +173,10 @@ std::string explain_refusal(const PeerRefusal& refusal, PeerId self, PeerId peer
         case PeerRefusalReason::kNotReady: return who + " does not belong to a cluster yet";
         case PeerRefusalReason::kTooManyPeers: return who + " has too many peers";
         case PeerRefusalReason::kNoSuchQuestion: return who + " does not accept peer requests";
+        case PeerRefusalReason::kUnauthenticated:
+            return who +
+                   " admits only brokers that prove the cluster secret; give all brokers the same "
+                   "cluster_secret_file";
     }
     return who + " rejected " + me + " for reason " +
            std::to_string(static_cast<unsigned>(refusal.reason)) +

@@ -15,6 +15,9 @@
 // and one for control frames, with the channel 2N + 1.  That number is called the connection's
 // slot.
 //
+// A dialer with a cluster secret first exchanges Secret frames (cluster_secret.h), whose channel is
+// the step.  A Question without text gets an empty Answer from the transport itself.
+//
 // Hello and Question begin with the magic number and the version; these two, the frame's layout
 // and the Refusal are the same in all versions, so that nodes of different versions understand why
 // they do not understand each other.
@@ -48,6 +51,7 @@ enum class PeerFrameKind : std::uint8_t {
     kQuestion = 7,
     kAnswer = 8,
     kControlHello = 9,
+    kSecret = 10,
 };
 
 inline constexpr char kOffersControlConnection = 0x01;

@@ -75,7 +75,7 @@ TEST(PeerFrame, EveryFlippedBitIsFound) {
 }
 
 TEST(PeerFrame, AnUnknownKindOrAShortFrameIsNone) {
-    for (const int kind : {0, 10, 255})
+    for (const int kind : {0, 11, 255})
         EXPECT_FALSE(
             decode_peer_frame(without_length(frame_of(static_cast<PeerFrameKind>(kind), 0, ""))));
     const std::string bytes = frame_of(PeerFrameKind::kPing, 0, "");

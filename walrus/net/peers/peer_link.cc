@@ -70,12 +70,14 @@ void PeerLink::on_dialed(Result<asio::ip::tcp::socket> socket) {
     wire_ = std::make_shared<PeerWire>(context_, *std::move(socket), TlsSide::kDialer,
                                        kGreetingFrameBytes);
     wire_->start(*this);
-    wire_->send(slot_ ? PeerFrameKind::kControlHello : PeerFrameKind::kHello, slot_.value_or(0),
-                encode_hello({.cluster = context_->cluster,
-                              .from = context_->self,
-                              .incarnation = context_->incarnation,
-                              .to = peer_,
-                              .address = context_->address}));
+    const SecretPolicy& policy = context_->options.secret_policy;
+    wire_->greet(slot_ ? PeerFrameKind::kControlHello : PeerFrameKind::kHello, slot_.value_or(0),
+                 encode_hello({.cluster = context_->cluster,
+                               .from = context_->self,
+                               .incarnation = context_->incarnation,
+                               .to = peer_,
+                               .address = context_->address}),
+                 policy.dialed_without.contains(peer_) ? nullptr : policy.secret);
 }
 
 void PeerLink::on_frame(const PeerFrame& frame) {
@@ -94,6 +96,7 @@ void PeerLink::on_frame(const PeerFrame& frame) {
         case PeerFrameKind::kControlHello:
         case PeerFrameKind::kMessage:
         case PeerFrameKind::kQuestion:
+        case PeerFrameKind::kSecret:
         case PeerFrameKind::kAnswer: break;
     }
     ++context_->stats.bad_input;

@@ -31,7 +31,8 @@ void PeerQuestion::on_dialed(Result<asio::ip::tcp::socket> socket, std::uint64_t
     wire_ = std::make_shared<PeerWire>(context_, *std::move(socket), TlsSide::kDialer,
                                        context_->options.max_frame_bytes);
     wire_->start(*this);
-    wire_->send(PeerFrameKind::kQuestion, 0, encode_question(question_));
+    wire_->greet(PeerFrameKind::kQuestion, 0, encode_question(question_),
+                 context_->options.secret_policy.secret);
 }
 
 void PeerQuestion::on_frame(const PeerFrame& frame) {
@@ -45,9 +46,10 @@ void PeerQuestion::on_frame(const PeerFrame& frame) {
 void PeerQuestion::on_refusal(std::string_view payload) {
     const auto refusal = decode_refusal(payload);
     if (!refusal) return finish(refusal.error());
-    const bool is_version = refusal->reason == PeerRefusalReason::kOtherVersion;
-    finish(Error{is_version ? Errc::kUnsupported : Errc::kIo,
-                 explain_refusal(*refusal, context_->self, 0, address_)});
+    Errc code = Errc::kIo;
+    if (refusal->reason == PeerRefusalReason::kOtherVersion) code = Errc::kUnsupported;
+    if (refusal->reason == PeerRefusalReason::kUnauthenticated) code = Errc::kInvalidArgument;
+    finish(Error{code, explain_refusal(*refusal, context_->self, 0, address_)});
 }
 
 void PeerQuestion::on_broken(std::string_view why) {

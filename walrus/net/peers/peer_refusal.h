@@ -10,14 +10,15 @@
 namespace walrus::net {
 
 enum class PeerRefusalReason : std::uint8_t {
-    kOtherVersion = 1,    // Of the protocol between nodes.
-    kOtherCluster = 2,    //
-    kOtherNode = 3,       // The listener is not the node that the dialer looks for.
-    kDuplicateNode = 4,   // A living process has the dialer's node id.
-    kRemoved = 5,         // The dialer was removed from the cluster.
-    kNotReady = 6,        // The listener does not belong to a cluster yet.
-    kTooManyPeers = 7,    //
-    kNoSuchQuestion = 8,  // The listener answers no strangers.
+    kOtherVersion = 1,     // Of the protocol between nodes.
+    kOtherCluster = 2,     //
+    kOtherNode = 3,        // The listener is not the node that the dialer looks for.
+    kDuplicateNode = 4,    // A living process has the dialer's node id.
+    kRemoved = 5,          // The dialer was removed from the cluster.
+    kNotReady = 6,         // The listener does not belong to a cluster yet.
+    kTooManyPeers = 7,     //
+    kNoSuchQuestion = 8,   // The listener answers no strangers.
+    kUnauthenticated = 9,  // The dialer has not proved the cluster secret.
 };
 
 // The listener's words.

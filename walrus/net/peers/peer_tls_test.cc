@@ -369,7 +369,7 @@ TEST_F(PeerTlsTest, FilesThatDoNotBelongTogetherAreRefused) {
     EXPECT_THAT(load_error(files),
                 HasSubstr("brokers that trust " + other_.file() + " would reject it"));
     files = authority_.issue({.purpose = "serverAuth"});
-    EXPECT_THAT(load_error(files), HasSubstr("would reject it: unsuitable certificate purpose"));
+    EXPECT_THAT(load_error(files), HasSubstr("its extended key usage lacks clientAuth"));
     EXPECT_TRUE(try_listen(authority_.issue({.purpose = "serverAuth, clientAuth"})));
 }
 

@@ -41,8 +41,11 @@ public:
         former_clusters_ = std::move(clusters);
     }
     Status renew_tls() override;
+    void set_secret_policy(SecretPolicy policy) override;
     std::int64_t tls_expires_s() const override {
-        return context_->tls == nullptr ? 0 : context_->tls->expires_s();
+        return context_->tls == nullptr
+                   ? 0
+                   : std::min(context_->tls->expires_s(), context_->dial_tls->expires_s());
     }
     std::vector<LoopPeers*> loop_peers() const override;
     PeerStats stats() const override;
@@ -124,12 +127,24 @@ Status Transporter::open() {
 }
 
 Status Transporter::renew_tls() {
-    if (context_->options.tls.empty()) return {};
-    auto tls = TlsContext::load("peer TLS", TlsRole::kPeer, context_->options.tls);
+    const PeerTransportOptions& options = context_->options;
+    if (options.tls.empty()) return {};
+    const ClientProof proof = options.is_tls_mutual ? ClientProof::kRequired : ClientProof::kNone;
+    auto tls = TlsContext::load("peer TLS", TlsRole::kPeer, options.tls, proof);
     if (!tls) return tls.error();
+    auto dial_tls =
+        TlsContext::load("peer TLS", TlsRole::kPeerDialer,
+                         options.client_tls.empty() ? options.tls : options.client_tls, proof);
+    if (!dial_tls) return dial_tls.error();
     context_->tls = *std::move(tls);
-    for (const auto& each : loop_peers_) each->post_tls(context_->tls);
+    context_->dial_tls = *std::move(dial_tls);
+    for (const auto& each : loop_peers_) each->post_tls(context_->dial_tls);
     return {};
+}
+
+void Transporter::set_secret_policy(SecretPolicy policy) {
+    for (const auto& each : loop_peers_) each->post_secret_policy(policy);
+    context_->options.secret_policy = std::move(policy);
 }
 
 Transporter::~Transporter() {

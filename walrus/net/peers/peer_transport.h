@@ -14,11 +14,13 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "walrus/base/random.h"
 #include "walrus/net/asio_loop.h"
+#include "walrus/net/peers/cluster_secret.h"
 #include "walrus/net/peers/peer_refusal.h"
 #include "walrus/net/peers/transport.h"
 #include "walrus/net/tls/tls_context.h"
@@ -44,6 +46,15 @@ struct PeerEvent {
 // All of them, or none: then peers talk without TLS.
 using PeerTlsFiles = TlsFiles;
 
+// Says which peers have to prove the cluster secret.
+struct SecretPolicy {
+    ClusterSecretPtr secret = {};  // If it is null, no peer has to.
+    // These members may still connect without the secret, while it is being introduced.
+    std::set<PeerId> accepted_without = {};
+    // These members are dialed without the secret, because they have not shown that they have it.
+    std::set<PeerId> dialed_without = {};
+};
+
 using IpAddresses = std::vector<std::string>;
 
 struct DnsOptions {
@@ -61,6 +72,12 @@ struct PeerTransportOptions {
     std::string advertise_host = {};   // What peers are told; "": host.
     std::uint16_t advertise_port = 0;  // 0: the one that is listened on.
     PeerTlsFiles tls = {};
+    PeerTlsFiles client_tls = {};  // For dialing.  If it is empty, `tls` is used.
+    bool is_tls_mutual = true;     // Otherwise, only the listener presents a certificate.
+    // If it is set, a peer's certificate must also have a subject for which this returns true.  Any
+    // loop may call it.
+    std::function<bool(const std::string& subject)> admits_subject = {};
+    SecretPolicy secret_policy = {};
 
     std::uint32_t max_frame_bytes = 128 << 20;
     // Of one peer.  Frames are dropped while so much waits; one that finds less goes, whatever its
@@ -143,6 +160,8 @@ public:
     // Reads the files of TLS again.  Connections that are open go on with what they have.
     // kInvalidArgument: the files cannot be used, and what was read before holds.
     virtual Status renew_tls() = 0;
+    // Replaces the policy for new connections.
+    virtual void set_secret_policy(SecretPolicy policy) = 0;
     // When this node's certificate ends, in seconds since 1970; 0: there is none.
     virtual std::int64_t tls_expires_s() const = 0;
 

@@ -49,8 +49,22 @@ void PeerVisitor::on_greeting(const PeerFrame& frame) {
     if (!hello && hello.error().code == Errc::kUnsupported)
         return refuse(PeerRefusalReason::kOtherVersion);
     if (!hello) return bad_input();
+    if (!authenticate(hello->from)) return;
     hello_ = *std::move(hello);
     host_.on_hello(*this);
+}
+
+bool PeerVisitor::authenticate(PeerId claimed) {
+    const SecretPolicy& policy = context_->options.secret_policy;
+    if (policy.secret == nullptr || wire_->has_proved_secret() ||
+        policy.accepted_without.contains(claimed))
+        return true;
+    constexpr PeerRefusalReason kReason = PeerRefusalReason::kUnauthenticated;
+    report_rejection(refusal_name(kReason));
+    wire_->send(PeerFrameKind::kRefusal, 0,
+                encode_refusal({.reason = kReason, .version = kPeerVersion}));
+    end();
+    return false;
 }
 
 void PeerVisitor::on_question(std::string_view payload) {
@@ -58,8 +72,10 @@ void PeerVisitor::on_question(std::string_view payload) {
     if (!question && question.error().code == Errc::kUnsupported)
         return refuse(PeerRefusalReason::kOtherVersion);
     if (!question) return bad_input();
-    if (!context_->handlers.asked) return refuse(PeerRefusalReason::kNoSuchQuestion);
+    if (!authenticate(0)) return;
     state_ = State::kAsking;
+    if (question->empty()) return answer({});
+    if (!context_->handlers.asked) return refuse(PeerRefusalReason::kNoSuchQuestion);
     since_ms_ = context_->loop.now_ms();
     context_->handlers.asked(*std::move(question), [weak = weak_from_this()](std::string text) {
         if (const auto self = weak.lock()) self->answer(std::move(text));
@@ -90,6 +106,7 @@ void PeerVisitor::on_peer_frame(const PeerFrame& frame) {
         case PeerFrameKind::kWelcome:
         case PeerFrameKind::kRefusal:
         case PeerFrameKind::kQuestion:
+        case PeerFrameKind::kSecret:
         case PeerFrameKind::kAnswer: return bad_input();
     }
 }
@@ -161,17 +178,19 @@ void PeerVisitor::on_broken(std::string_view why) {
     close();
 }
 
-// It dials again and again.
-void PeerVisitor::on_insecure(std::string_view why) {
-    const auto self = shared_from_this();
+void PeerVisitor::report_rejection(std::string_view why) {
     ++context_->stats.refusals;
     const std::string host = from_address_.substr(0, from_address_.rfind(':'));
-    const std::uint64_t now_ms = context_->loop.now_ms();
-    if (context_->told_insecure.is_due(host + std::string(why), now_ms))
+    if (context_->told_insecure.is_due(host + std::string(why), context_->loop.now_ms()))
         log(LogLevel::kWarn, "peer: rejected " + from_address_ + ": " + std::string(why));
+}
+
+void PeerVisitor::on_insecure(std::string_view why) {
+    const auto self = shared_from_this();
+    report_rejection(why);
     if (state_ != State::kStranger) return close();
     state_ = State::kEnding;
-    since_ms_ = now_ms;
+    since_ms_ = context_->loop.now_ms();
 }
 
 void PeerVisitor::close() {

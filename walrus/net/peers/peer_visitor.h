@@ -65,6 +65,11 @@ private:
     enum class State : std::uint8_t { kStranger, kHeld, kPeer, kAsking, kEnding, kClosed };
 
     void on_greeting(const PeerFrame& frame);
+    // Returns true if the visitor has proved the cluster secret, or if the broker that it claims to
+    // be does not have to.  Otherwise, it rejects the visitor without revealing the cluster's id.
+    bool authenticate(PeerId claimed);
+    // Counts a rejection, and logs it with a rate limit, because the peer keeps dialing.
+    void report_rejection(std::string_view why);
     void on_question(std::string_view payload);
     void on_peer_frame(const PeerFrame& frame);
     void answer(std::string text);

@@ -11,6 +11,8 @@
 #include <asio/post.hpp>
 #include <utility>
 
+#include "walrus/base/printable.h"
+
 namespace walrus::net {
 namespace {
 
@@ -41,8 +43,9 @@ void PeerWire::start(PeerWireUser& user, std::unique_ptr<TlsStream> tls) {
     // The kernel's own opinion of a dead peer, behind ours.
     const auto dead_ms = static_cast<unsigned>(4 * context_->options.silence_ms);
     ::setsockopt(socket_->native_handle(), IPPROTO_TCP, TCP_USER_TIMEOUT, &dead_ms, sizeof dead_ms);
-    if (context_->tls != nullptr && tls_ == nullptr) {
-        tls_ = std::make_unique<TlsStream>(*context_->tls, socket_->native_handle(), side_);
+    const auto& settings = side_ == TlsSide::kDialer ? context_->dial_tls : context_->tls;
+    if (settings != nullptr && tls_ == nullptr) {
+        tls_ = std::make_unique<TlsStream>(*settings, socket_->native_handle(), side_);
         flush_later();  // The dialer speaks first.
     }
     wait_readable();
@@ -84,6 +87,12 @@ bool PeerWire::shake_hands() {
     if (tls_ == nullptr || tls_->is_open()) return true;
     asio::error_code error;
     tls_->shake_hands(error);
+    const auto& admits = context_->options.admits_subject;
+    if (!error && admits && !admits(tls_->certified_name())) {
+        insecure("TLS: the certificate '" + printable(tls_->certified_name()) +
+                 "' does not belong to a broker; if it does, add its principal to super.users");
+        return false;
+    }
     if (!error) {
         flush_later();
         return true;
@@ -123,6 +132,8 @@ void PeerWire::on_error(const asio::error_code& error) {
     std::string why = error == asio::error::eof ? "closed by the peer" : error.message();
     if (tls_ != nullptr && !tls_->is_open())
         why += " during the TLS handshake; this broker uses TLS, and the peer may not";
+    else if (side_ == TlsSide::kDialer && handshake_ && !has_taken_frame_)
+        why += " before it proved the cluster secret; it may run release 0.6.0 or older";
     broken(why);
 }
 
@@ -136,7 +147,7 @@ bool PeerWire::hears_tls() const {
 }
 
 void PeerWire::take_frames() {
-    while (socket_) {
+    while (socket_ && !is_draining_) {
         Bytes bytes;
         switch (in_.next(bytes)) {
             case ReceiveBuffer::Cut::kNeedMore: return;
@@ -149,11 +160,29 @@ void PeerWire::take_frames() {
         }
         auto frame = decode_peer_frame(bytes);
         if (!frame) return bad_input(has_taken_frame_ ? "corrupt frame" : kNoPeer);
-        has_taken_frame_ = true;
+        const bool is_first = !std::exchange(has_taken_frame_, true);
+        if (is_first && side_ == TlsSide::kListener && frame->kind == PeerFrameKind::kSecret)
+            handshake_.emplace(context_->options.secret_policy.secret);
+        if (handshake_ && !handshake_->is_proved()) {
+            continue_handshake(*frame);
+            continue;
+        }
         if (const auto owner = in_.keep(bytes))
             frame->kept = {owner, frame->payload, payload_crc(bytes)};
         if (!is_finishing_) user_->on_frame(*frame);
     }
+}
+
+void PeerWire::continue_handshake(const PeerFrame& frame) {
+    const auto step =
+        static_cast<SecretStep>(frame.kind == PeerFrameKind::kSecret ? frame.channel : 0);
+    const auto response = handshake_->receive({step, std::string(frame.payload)},
+                                              tls_ ? tls_->channel_binding() : "");
+    if (response) send(*response);
+    if (handshake_->is_proved() && send_greeting_) std::exchange(send_greeting_, nullptr)();
+    if (handshake_->failure().empty()) return;
+    flush();
+    if (socket_ && !is_draining_) insecure(handshake_->failure());
 }
 
 void PeerWire::bad_input(std::string_view why) {
@@ -192,6 +221,17 @@ void PeerWire::send(PeerFrameKind kind, std::uint8_t channel, std::string payloa
     for (const Payload& piece : front) out_.share(piece);
     out_.push(std::move(payload));
     flush_later();
+}
+
+void PeerWire::send(const SecretMessage& message) {
+    send(PeerFrameKind::kSecret, static_cast<std::uint8_t>(message.step), message.payload);
+}
+
+void PeerWire::greet(PeerFrameKind kind, std::uint8_t channel, std::string payload,
+                     ClusterSecretPtr secret) {
+    if (secret == nullptr) return send(kind, channel, std::move(payload));
+    send_greeting_ = [=, this] { send(kind, channel, payload); };
+    send(handshake_.emplace(std::move(secret)).begin());
 }
 
 void PeerWire::flush_later() {

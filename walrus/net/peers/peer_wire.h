@@ -1,11 +1,12 @@
 // PeerWire: one TCP connection that carries frames both ways.
 //
 // TLS lives here alone, between the socket and the two buffers: nobody above sees a byte before the
-// other side has shown who it is.
+// other side has shown who it is.  The handshake of the cluster secret also runs here.
 #pragma once
 
 #include <asio/ip/tcp.hpp>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -29,8 +30,9 @@ public:
     virtual void on_frame(const PeerFrame& frame) = 0;
     // The connection broke or was fed garbage; nothing comes after this.
     virtual void on_broken(std::string_view why) = 0;
-    // TLS failed, or one side uses it and the other does not.  The other side is told as far as it
-    // can be, so on_broken() comes later, when it has hung up, unless the wire is closed first.
+    // TLS or the handshake of the cluster secret failed, or only one side uses TLS.  The other side
+    // is told as far as it can be, so on_broken() comes later, when it has hung up, unless the wire
+    // is closed first.
     virtual void on_insecure(std::string_view why) = 0;
 };
 
@@ -59,6 +61,10 @@ public:
     // before `payload`.
     void send(PeerFrameKind kind, std::uint8_t channel, std::string payload,
               std::span<const Payload> front = {});
+    // Sends the dialer's first frame.  With a `secret`, that waits until both sides have proved it.
+    void greet(PeerFrameKind kind, std::uint8_t channel, std::string payload,
+               ClusterSecretPtr secret);
+    bool has_proved_secret() const { return handshake_ && handshake_->is_proved(); }
     std::uint64_t unsent_bytes() const { return out_.bytes(); }
     // Sends what is queued, then shuts our side; the user hears no more frames, only the end.
     void finish();
@@ -84,6 +90,9 @@ private:
     void on_error(const asio::error_code& error);
     bool hears_tls() const;
     void take_frames();
+    // Passes a frame to the handshake of the cluster secret, and acts on the outcome.
+    void continue_handshake(const PeerFrame& frame);
+    void send(const SecretMessage& message);
     void drain();
     void flush_later();
     void flush();
@@ -98,6 +107,8 @@ private:
     std::optional<asio::ip::tcp::socket> socket_;  // Nothing: closed.
     std::unique_ptr<TlsStream> tls_;               // On the socket; null: without.
     PeerWireUser* user_ = nullptr;
+    std::optional<SecretHandshake> handshake_;
+    std::function<void()> send_greeting_;  // A dialer calls it after the handshake.
     BlockPool blocks_;
     ReceiveBuffer in_;
     FrameQueue out_;

@@ -73,7 +73,8 @@ public:
 
     // One question to whoever listens at `address`, before this node belongs to a cluster.
     // kTimeout: no answer; kUnsupported: it speaks another version; kIo: nobody is there;
-    // kInvalidArgument: not an address, or one side does not let the other in (TLS).
+    // kInvalidArgument: not an address, or one side does not let the other in (TLS or the
+    // cluster secret).
     // kBusy: the DNS lookup of the address is still running, so a later call may succeed.
     virtual void ask(const std::string& address, std::string question, std::uint64_t timeout_ms,
                      std::function<void(Result<std::string>)> done) = 0;

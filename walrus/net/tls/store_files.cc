@@ -27,15 +27,14 @@ Result<std::string> read_store_file(const std::string& path) {
     return content;
 }
 
-bool has_server_certificate(const std::string& pem) {
-    const std::vector<X509Pointer> chain = read_pem_certificates(pem);
-    return !chain.empty() && X509_check_purpose(chain[0].get(), X509_PURPOSE_SSL_SERVER, 0) == 1;
-}
-
 // Returns at least one PEM text, with a certificate chain and its key.  It leaves out the keys that
-// a server cannot present, unless the store has no others.
-Result<std::vector<std::string>> server_entries(std::string_view content,
-                                                const StorePasswords& passwords) {
+// cannot be presented for the X509_PURPOSE `purpose`, unless the store has no others.
+Result<std::vector<std::string>> usable_entries(std::string_view content,
+                                                const StorePasswords& passwords, int purpose) {
+    const auto is_usable = [purpose](const std::string& pem) {
+        const std::vector<X509Pointer> chain = read_pem_certificates(pem);
+        return !chain.empty() && X509_check_purpose(chain[0].get(), purpose, 0) == 1;
+    };
     if (store_format(content) == StoreFormat::kPem) return std::vector{std::string(content)};
     const auto identities = key_identities(
         content, passwords.key_store, passwords.key.empty() ? passwords.key_store : passwords.key);
@@ -43,18 +42,18 @@ Result<std::vector<std::string>> server_entries(std::string_view content,
     std::vector<std::string> entries;
     for (const ClientIdentity& identity : *identities)
         entries.push_back(identity.chain_pem + identity.key_pem);
-    if (std::ranges::any_of(entries, has_server_certificate))
-        std::erase_if(entries, [](const std::string& pem) { return !has_server_certificate(pem); });
+    if (std::ranges::any_of(entries, is_usable))
+        std::erase_if(entries, [&](const std::string& pem) { return !is_usable(pem); });
     else
         entries.resize(1);
     return entries;
 }
 
 Result<std::vector<std::string>> read_key_store(const std::string& path,
-                                                const StorePasswords& passwords) {
+                                                const StorePasswords& passwords, int purpose) {
     const auto content = read_store_file(path);
     if (!content) return content.error();
-    return server_entries(*content, passwords);
+    return usable_entries(*content, passwords, purpose);
 }
 
 std::shared_ptr<EVP_PKEY> read_private_key(const std::string& pem, std::string password) {
@@ -67,7 +66,7 @@ std::shared_ptr<EVP_PKEY> read_private_key(const std::string& pem, std::string p
 }  // namespace
 
 Result<std::string> key_store_pem(std::string_view content, const StorePasswords& passwords) {
-    const auto entries = server_entries(content, passwords);
+    const auto entries = usable_entries(content, passwords, X509_PURPOSE_SSL_SERVER);
     if (!entries) return entries.error();
     return entries->front();
 }
@@ -81,11 +80,13 @@ Result<std::vector<X509Pointer>> read_truststore(const std::string& path,
     return read_pem_certificates(trusted->pem);
 }
 
-Status use_key_store(ssl_ctx_st* context, const TlsFiles& files) {
-    const auto chains = read_key_store(files.certificate, *files.passwords);
+Status use_key_store(ssl_ctx_st* context, const TlsFiles& files, bool is_client) {
+    const int purpose = is_client ? X509_PURPOSE_SSL_CLIENT : X509_PURPOSE_SSL_SERVER;
+    const auto chains = read_key_store(files.certificate, *files.passwords, purpose);
     if (!chains) return chains.error();
-    const auto key_texts =
-        files.key == files.certificate ? chains : read_key_store(files.key, *files.passwords);
+    const auto key_texts = files.key == files.certificate
+                               ? chains
+                               : read_key_store(files.key, *files.passwords, purpose);
     if (!key_texts) return key_texts.error();
     std::vector<ServerKey> keys;
     for (std::size_t i = 0; i < std::min(chains->size(), key_texts->size()); ++i) {

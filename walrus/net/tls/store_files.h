@@ -16,7 +16,8 @@ Result<std::vector<X509Pointer>> read_truststore(const std::string& path,
 
 // Makes `context` present the certificates of `files`, which must have passwords.  Of several keys,
 // it selects one as server_keys.h describes.
-Status use_key_store(ssl_ctx_st* context, const TlsFiles& files);
+// With `is_client`, it prefers a key for client authentication to the keys of a server.
+Status use_key_store(ssl_ctx_st* context, const TlsFiles& files, bool is_client);
 // Makes `context` trust the certificates of a truststore, and name them to clients.
 Status use_truststore(ssl_ctx_st* context, const std::string& path,
                       const StorePasswords& passwords);

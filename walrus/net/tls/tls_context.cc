@@ -39,16 +39,20 @@ int no_password(char*, int, int, void* was_asked) {
     return -1;
 }
 
+bool is_peer_role(TlsRole role) {
+    return role == TlsRole::kPeer || role == TlsRole::kPeerDialer;
+}
+
 int verify_mode(TlsRole role, ClientProof proof) {
-    if (role == TlsRole::kClient) return SSL_VERIFY_PEER;
-    if (role == TlsRole::kPeer || proof == ClientProof::kRequired)
-        return SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
+    if (role == TlsRole::kClient || role == TlsRole::kPeerDialer) return SSL_VERIFY_PEER;
+    if (proof == ClientProof::kRequired) return SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
     return proof == ClientProof::kAsked ? SSL_VERIFY_PEER : SSL_VERIFY_NONE;
 }
 
 const char* who_refuses(TlsRole role) {
     switch (role) {
-        case TlsRole::kPeer: return "other brokers will reject it";
+        case TlsRole::kPeer:
+        case TlsRole::kPeerDialer: return "other brokers will reject it";
         case TlsRole::kServer: return "clients will reject it";
         case TlsRole::kClient: break;
     }
@@ -105,8 +109,7 @@ TlsContext::TlsContext(std::string name, TlsRole role, ClientProof proof)
     : name_(std::move(name)), role_(role), proof_(proof), context_(SSL_CTX_new(TLS_method())) {
     WALRUS_ASSERT(context_ != nullptr);
     SSL_CTX* const context = context_.get();
-    SSL_CTX_set_min_proto_version(context,
-                                  role == TlsRole::kPeer ? TLS1_3_VERSION : TLS1_2_VERSION);
+    SSL_CTX_set_min_proto_version(context, is_peer_role(role) ? TLS1_3_VERSION : TLS1_2_VERSION);
     SSL_CTX_set_verify(context, verify_mode(role, proof), &TlsStream::check_peer);
     // Connections last: nothing is gained by taking up an earlier session, and each is checked by
     // the certificates that hold when it comes.
@@ -144,7 +147,7 @@ Status TlsContext::trust(const TlsFiles& files) {
     const std::string& authority = files.authority;
     SSL_CTX* const context = context_.get();
     if (role_ == TlsRole::kServer && proof_ == ClientProof::kNone) return {};
-    if (role_ == TlsRole::kClient && authority.empty()) {
+    if ((role_ == TlsRole::kClient || proof_ == ClientProof::kNone) && authority.empty()) {
         SSL_CTX_set_default_verify_paths(context);
         return {};
     }
@@ -164,7 +167,7 @@ Status TlsContext::trust(const TlsFiles& files) {
 Status TlsContext::show(const TlsFiles& files) {
     SSL_CTX* const context = context_.get();
     if (files.passwords) {
-        const Status used = use_key_store(context, files);
+        const Status used = use_key_store(context, files, role_ == TlsRole::kPeerDialer);
         return used ? used : unusable("key store", files.key, used.error().message);
     }
     if (SSL_CTX_use_certificate_chain_file(context, files.certificate.c_str()) != 1)
@@ -191,7 +194,7 @@ Status TlsContext::check_own_certificate(const TlsFiles& files) const {
     // Who trusts it is the clients' business; what it may be used for is written in it.
     const int purpose =
         role_ == TlsRole::kServer ? X509_PURPOSE_SSL_SERVER : X509_PURPOSE_SSL_CLIENT;
-    if (role_ == TlsRole::kPeer)
+    if (is_peer_role(role_))
         WALRUS_RETURN_IF_ERROR(check_chain(files));
     else if (X509_check_purpose(own, purpose, 0) != 1)
         return unusable("certificate", files.certificate,
@@ -208,25 +211,30 @@ Status TlsContext::check_own_certificate(const TlsFiles& files) const {
 
 // Nodes trust one authority, so each can tell whether the others would take it for a node.
 Status TlsContext::check_chain(const TlsFiles& files) const {
+    const bool is_dialer = role_ == TlsRole::kPeerDialer;
+    if (is_dialer && proof_ == ClientProof::kNone) return {};
     STACK_OF(X509)* chain = nullptr;
     SSL_CTX_get0_chain_certs(context_.get(), &chain);
-    for (const char* const purpose : {"ssl_client", "ssl_server"}) {
-        const std::unique_ptr<X509_STORE_CTX, void (*)(X509_STORE_CTX*)> check(
-            X509_STORE_CTX_new(), &X509_STORE_CTX_free);
-        WALRUS_ASSERT(check != nullptr);
-        X509_STORE_CTX_init(check.get(), SSL_CTX_get_cert_store(context_.get()),
-                            SSL_CTX_get0_certificate(context_.get()), chain);
-        X509_STORE_CTX_set_default(check.get(), purpose);
-        X509_STORE_CTX_set_flags(check.get(),
-                                 X509_V_FLAG_NO_CHECK_TIME | X509_V_FLAG_PARTIAL_CHAIN);
-        if (X509_verify_cert(check.get()) == 1) continue;
-        const int verdict = X509_STORE_CTX_get_error(check.get());
-        ERR_clear_error();
+    const OpenSslPointer<X509_STORE_CTX, X509_STORE_CTX_free> check(X509_STORE_CTX_new());
+    WALRUS_ASSERT(check != nullptr);
+    X509_STORE_CTX_init(check.get(), SSL_CTX_get_cert_store(context_.get()),
+                        SSL_CTX_get0_certificate(context_.get()), chain);
+    X509_STORE_CTX_set_default(check.get(), is_dialer ? "ssl_client" : "ssl_server");
+    X509_STORE_CTX_set_flags(check.get(), X509_V_FLAG_NO_CHECK_TIME | X509_V_FLAG_PARTIAL_CHAIN);
+    if (X509_verify_cert(check.get()) == 1) return {};
+    const int verdict = X509_STORE_CTX_get_error(check.get());
+    ERR_clear_error();
+    if (verdict == X509_V_ERR_INVALID_PURPOSE)
         return unusable("certificate", files.certificate,
-                        fmt::format("brokers that trust {} would reject it: {}", files.authority,
-                                    X509_verify_cert_error_string(verdict)));
-    }
-    return {};
+                        is_dialer ? "its extended key usage lacks clientAuth, which a broker needs "
+                                    "to connect to its peers; "
+                                    "set peer_tls_client_cert and peer_tls_client_key, or add such "
+                                    "a key to the key store"
+                                  : "its extended key usage lacks serverAuth");
+    return unusable("certificate", files.certificate,
+                    fmt::format("brokers that trust {} would reject it: {}",
+                                files.authority.empty() ? "the system's CAs" : files.authority,
+                                X509_verify_cert_error_string(verdict)));
 }
 
 std::int64_t TlsContext::expires_s() const {

@@ -32,9 +32,10 @@ struct TlsFiles {
 };
 
 enum class TlsRole : std::uint8_t {
-    // A node among nodes: both sides show a certificate of one authority, whatever name stands in
-    // it; so the authority should be the cluster's own.  TLS 1.3, nothing older: both are ours.
+    // A broker that accepts its peers, and one that dials them.  They use TLS 1.3, and do not check
+    // host names.  Both take ClientProof::kRequired for mutual TLS.
     kPeer,
+    kPeerDialer,
     kServer,  // Serves clients, also older ones: TLS 1.2 or 1.3.
     // Of such a server.  Shows a certificate if it has one; without an authority the system's are
     // trusted.

@@ -124,6 +124,15 @@ std::string TlsStream::certified_name() const {
     return rfc2253_name(*X509_get_subject_name(SSL_get0_peer_certificate(ssl_.get())));
 }
 
+std::string TlsStream::channel_binding() const {
+    constexpr std::string_view kLabel = "EXPORTER-Channel-Binding";
+    std::array<unsigned char, 32> bytes{};
+    const int exported = SSL_export_keying_material(ssl_.get(), bytes.data(), bytes.size(),
+                                                    kLabel.data(), kLabel.size(), nullptr, 0, 0);
+    WALRUS_ASSERT(exported == 1);
+    return {bytes.begin(), bytes.end()};
+}
+
 void TlsStream::expect_host(const std::string& host) {
     X509_VERIFY_PARAM* const expected = SSL_get0_param(ssl_.get());
     if (X509_VERIFY_PARAM_set1_ip_asc(expected, host.c_str()) == 1) return;

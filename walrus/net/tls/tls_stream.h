@@ -49,6 +49,8 @@ public:
     bool is_certified() const;
     // The subject of that certificate, "CN=alice,O=Ours" (RFC 2253); "": there is none.
     std::string certified_name() const;
+    // Returns bytes that only the two ends of this session share (RFC 9266).  It must be open.
+    std::string channel_binding() const;
     // Until it is open.
     void shake_hands(std::error_code& error);
     // What was read ahead does not make the socket readable: read until it would block.

@@ -24,7 +24,9 @@ class KeyTest : public ::testing::Test {
 protected:
     static constexpr std::uint64_t kRecordsPerKey = 100;
 
-    KeyTest() : tls_(*TlsContext::load("test", TlsRole::kPeer, authority_.issue())) {
+    KeyTest()
+        : tls_(*TlsContext::load("test", TlsRole::kPeer, authority_.issue(),
+                                 ClientProof::kRequired)) {
         SSL_CTX_set_msg_callback(tls_->get(), &KeyTest::on_message);
         SSL_CTX_set_msg_callback_arg(tls_->get(), this);
         asio::ip::tcp::acceptor door(io_, {asio::ip::address_v4::loopback(), 0});

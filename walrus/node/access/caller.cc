@@ -54,8 +54,20 @@ std::vector<std::string> Guard::shadowed_users() const {
     return users;
 }
 
+std::string Guard::unenforced_acls() const {
+    if (file_rules_ != nullptr || view_.file == nullptr) return "";
+    return fmt::format(
+        "the cluster stores {} ACLs, but authorization is off on this broker, so it serves no "
+        "client; "
+        "set acl_file or super_users as on the other brokers, and reload",
+        view_.stored->acls.all().size());
+}
+
 void Guard::publish() {
-    view_.is_ready = knows_stored_ || (file_rules_ == nullptr && !has_logins_);
+    view_.is_ready = knows_stored_;
+    const bool has_acls = !view_.stored->acls.all().empty();
+    if (file_rules_ == nullptr) view_.file = has_acls ? std::make_shared<FileAcls>() : nullptr;
+    if (report_acls_) report_acls_(has_acls);
     view_.has_quotas = !view_.stored->quotas.empty();
     const std::scoped_lock lock(shared_->mutex);
     shared_->view = view_;

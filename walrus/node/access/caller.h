@@ -66,10 +66,13 @@ public:
 
     // Reads the stored users, ACLs and quotas from `notebook`, which must outlive all later calls.
     void follow(broker::Notebook& notebook);
-    void set_has_logins(bool has) {
-        has_logins_ = has;
-        publish();
+    // Makes the Guard report after each change whether the cluster stores any ACL.
+    void on_stored_acls(std::function<void(bool exist)> report) {
+        report_acls_ = std::move(report);
     }
+    // Returns why the broker must serve no client, if the cluster stores ACLs and authorization is
+    // off here.  Until its connections are closed, they are subject to those ACLs.
+    std::string unenforced_acls() const;
     // Reads the changes of the stored users, ACLs and quotas.  Returns false if they are not known
     // yet, and clients have to wait for them.  After a start, they are loaded in slices.
     bool catch_up();
@@ -130,7 +133,7 @@ private:
     std::uint64_t edition_ = 0;  // It is 0 until the first load is complete.
     net::TimerId load_timer_ = 0;
     bool knows_stored_ = true;
-    bool has_logins_ = false;
+    std::function<void(bool)> report_acls_;
     std::shared_ptr<const Rules> file_rules_;
     std::set<std::string> file_users_;
 };

@@ -60,11 +60,11 @@ TEST_F(PaceTest, AConnectionTooManyIsRefusedUntilAnotherEnds) {
     EXPECT_EQ(served("a", Pace::Kind::kOther), 1000);
 }
 
-TEST_F(PaceTest, WithRulesNobodyIsServedBeforeTheClustersOwnAreKnown) {
+TEST_F(PaceTest, NoClientIsServedBeforeTheStoredAclsAreKnown) {
     notebook.commands = 0;
     bool is_woken = false;
     Pace pace(guard, [&] { is_woken = true; });
-    EXPECT_TRUE(pace.may_take(Pace::Kind::kOther));
+    EXPECT_FALSE(pace.may_take(Pace::Kind::kOther));
     guard.set_rules(Rules::parse("rules.txt", "allow * all everything").value());
     EXPECT_FALSE(pace.may_take(Pace::Kind::kOther));
     notebook.commands = 1;

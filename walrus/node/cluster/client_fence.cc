@@ -59,7 +59,7 @@ void ClientFence::check() {
 
     blocked_checks_ = is_peer_port_blocked() ? blocked_checks_ + 1 : 0;
     const bool was_open = reason_.empty();
-    reason_.clear();
+    reason_ = parts_.other_reason();
     if (blocked_checks_ >= kBlockedChecks)
         reason_ =
             "the other brokers are running, but their messages do not arrive; check the firewall "

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -29,6 +30,7 @@ public:
         const net::PeerTransport& transport;
         const std::vector<std::unique_ptr<net::FrameServer>>& listeners;
         std::uint64_t session_timeout_ms = 0;
+        std::function<std::string()> other_reason;  // It returns "" if there is none.
     };
 
     explicit ClientFence(const Parts& parts);

@@ -15,6 +15,7 @@
 #include "walrus/net/peers/peer_transport.h"
 #include "walrus/node/cluster/peer_options.h"
 #include "walrus/node/cluster/upgrade/adoption.h"
+#include "walrus/node/config/peer_credentials.h"
 #include "walrus/node/seeds/stored_identity.h"
 
 namespace walrus::node {
@@ -60,6 +61,7 @@ ClusterStorage::~ClusterStorage() {
     if (admin_) admin_->close();
     workers_->stop();
     compressors_->stop();
+    authentication_.reset();
     member_.reset();
 }
 
@@ -73,6 +75,8 @@ Status ClusterStorage::open() {
         if (!host) return host.error();
         object_store_ = *std::move(host);
     }
+    const auto before = member::ClusterMember::identify(options);
+    if (!before) return before.error();
     WALRUS_RETURN_IF_ERROR(make_member());
     const auto identity = member::ClusterMember::identify(options);
     if (!identity) return identity.error();
@@ -101,6 +105,10 @@ Status ClusterStorage::open() {
     if (!member) return member.error();
     member_ = *std::move(member);
     WALRUS_RETURN_IF_ERROR(check_port());
+    authentication_.emplace(PeerAuthentication::Parts{
+        parts_.loop, *transport_, parts_.disk, options.directory, !before->has_value(),
+        [this] { return member_->state().cluster_version() < cluster::kClusterVersion9; }});
+    WALRUS_RETURN_IF_ERROR(authentication_->use(parts_.cluster_secret));
     broker_->start(*member_);
     if (member_->shard_count() > 0)
         log(LogLevel::kInfo, fmt::format("the number of shards is {}", member_->shard_count()));
@@ -124,7 +132,7 @@ Status ClusterStorage::open() {
                         config_.join));
     log(LogLevel::kInfo, fmt::format("member of cluster {:016x} as broker {}; peer listener {}, {}",
                                      (*identity)->cluster, (*identity)->node, transport_->address(),
-                                     peer_tls_files(config_).empty() ? "without TLS" : "with TLS"));
+                                     config_.peer_tls_cert.empty() ? "without TLS" : "with TLS"));
     return {};
 }
 
@@ -135,7 +143,9 @@ Status ClusterStorage::check() {
 }
 
 Status ClusterStorage::listen() {
-    net::PeerTransportOptions options = transport_options(config_);
+    auto configured = transport_options(config_);
+    if (!configured) return configured.error();
+    net::PeerTransportOptions& options = *configured;
     if (parts_.only_checks) options.port = 0;  // Whoever has it may keep it.
     options.max_unsent_bytes = parts_.memory.peer_queue_bytes;
     options.on_event = [this](const net::PeerEvent& event) { on_peer_event(event); };
@@ -223,8 +233,9 @@ Status ClusterStorage::join() {
     log(LogLevel::kInfo, "joining the cluster through " + ways);
     const std::unique_ptr<StartupLoop> startup = parts_.platform.make_startup_loop();
     net::Loop& loop = startup->loop();
-    auto transport = parts_.platform.listen_for_peers(
-        loop, {}, {.host = config_.raft_host, .tls = peer_tls_files(config_)});
+    net::PeerTransportOptions options{.host = config_.raft_host};
+    WALRUS_RETURN_IF_ERROR(set_peer_credentials(config_, options));
+    auto transport = parts_.platform.listen_for_peers(loop, {}, std::move(options));
     if (!transport) return transport.error();
     Status joined = Error{Errc::kTimeout, "no response"};
     member::ClusterMember::join(make_options(), addresses, loop, **transport, [&](Status status) {

@@ -12,6 +12,7 @@
 #include "walrus/broker/cluster_broker.h"
 #include "walrus/cluster/member/joining/seed_registry.h"
 #include "walrus/node/cluster/member_admin.h"
+#include "walrus/node/cluster/peer_authentication.h"
 #include "walrus/node/remote/object_store_host.h"
 #include "walrus/node/seeds/predecessor_removal.h"
 #include "walrus/node/storage.h"
@@ -36,6 +37,7 @@ public:
     broker::ClusterBroker& broker() { return *broker_; }
     member::ClusterMember& cluster_member() const { return *member_; }
     const net::PeerTransport& transport() const { return *transport_; }
+    PeerAuthentication& peer_authentication() { return *authentication_; }
     MemberAdmin& admin() { return *admin_; }
     // kNoSpace: writes wait or are rejected until the disk has space again.
     Status space() const { return member_->space(); }
@@ -81,6 +83,7 @@ private:
     std::optional<Error> port_taken_;  // It listens at another one.
     std::unique_ptr<broker::ClusterBroker> broker_;
     std::unique_ptr<member::ClusterMember> member_;
+    std::optional<PeerAuthentication> authentication_;
     std::optional<MemberAdmin> admin_;
     std::optional<PredecessorRemoval> predecessor_removal_;  // It exists only with seeds.
     std::optional<member::RegistryRefresh> registry_refresh_;

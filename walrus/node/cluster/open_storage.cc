@@ -40,7 +40,9 @@ Result<bool> listen_for_claims(const StorageParts& parts) {
     if (wait_ms == 0) return false;
     const std::unique_ptr<StartupLoop> startup = parts.platform.make_startup_loop();
     net::Loop& loop = startup->loop();
-    const auto transport = parts.platform.listen_for_peers(loop, {}, transport_options(config));
+    const auto options = transport_options(config);
+    if (!options) return options.error();
+    const auto transport = parts.platform.listen_for_peers(loop, {}, *options);
     if (!transport) return false;  // Who needs the port says so when it opens it.
     log(is_reached_by_others(config) ? LogLevel::kInfo : LogLevel::kDebug,
         fmt::format("the data directory is empty; listening at {} for {} ms in case an existing "

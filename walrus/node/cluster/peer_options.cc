@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "walrus/node/config/peer_credentials.h"
 #include "walrus/node/server.h"
 
 namespace walrus::node {
@@ -13,20 +14,13 @@ constexpr std::uint64_t kFrameSlackBytes = 1 << 20;
 
 }  // namespace
 
-net::PeerTlsFiles peer_tls_files(const Config& config) {
-    return {.certificate = config.peer_tls_cert,
-            .key = config.peer_tls_key,
-            .authority = config.peer_tls_ca,
-            .passwords = config.imported.peer_passwords};
-}
-
-net::PeerTransportOptions transport_options(const Config& config) {
+Result<net::PeerTransportOptions> transport_options(const Config& config) {
     net::PeerTransportOptions options;
     options.host = config.raft_host;
     options.port = config.raft_port;
     options.advertise_host = config.raft_advertise_host;
     options.advertise_port = config.raft_advertise_port;
-    options.tls = peer_tls_files(config);
+    WALRUS_RETURN_IF_ERROR(set_peer_credentials(config, options));
     options.max_frame_bytes = static_cast<std::uint32_t>(
         std::min<std::uint64_t>(config.max_request_bytes + kFrameSlackBytes, 0x7FFF'FFFF));
     return options;

@@ -10,8 +10,8 @@
 
 namespace walrus::node {
 
-net::PeerTlsFiles peer_tls_files(const Config& config);
-net::PeerTransportOptions transport_options(const Config& config);
+// Fails as set_peer_credentials() does.
+Result<net::PeerTransportOptions> transport_options(const Config& config);
 // `peer_address`: what other nodes are told.
 member::MemberOptions member_options(const StorageParts& parts, const std::string& peer_address);
 

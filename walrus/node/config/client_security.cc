@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "walrus/node/config/listener_security.h"
+#include "walrus/node/config/peer_credentials.h"
 
 namespace walrus::node {
 namespace {
@@ -26,6 +27,7 @@ Status reload_client_files(ClientSecurity& security, const Config& config,
         case kJaas: return load_jaas_users(config, random, security.admission);
         case kAcls: return assign_loaded(security.rules, load_rules(config));
         case kAdminToken: return assign_loaded(security.admin.token, load_admin_token(config));
+        case kClusterSecret:
         case kPeerTls: break;
     }
     return {};
@@ -48,6 +50,8 @@ Result<ClientSecurity> load_client_security(const Config& config,
         assign_loaded(security.admission, load_admission(config, tokens, random)));
     WALRUS_RETURN_IF_ERROR(assign_loaded(security.rules, load_rules(config)));
     WALRUS_RETURN_IF_ERROR(assign_loaded(security.admin, load_admin_access(config, security.tls)));
+    WALRUS_RETURN_IF_ERROR(
+        assign_loaded(security.cluster_secret, load_cluster_secret(config, security.admin.token)));
     return security;
 }
 
@@ -55,6 +59,10 @@ Result<ClientSecurity> with_reloaded_files(ClientSecurity security, const Config
                                            const SecurityFileGroup& group, Random& random) {
     WALRUS_RETURN_IF_ERROR(reload_client_files(security, config, group, random));
     security.admin.tls = security.tls.context;
+    // Without its own file, the secret depends on the admin token and on the CAs.
+    if (group.kind == SecurityFileGroup::Kind::kClusterSecret || config.cluster_secret_file.empty())
+        WALRUS_RETURN_IF_ERROR(assign_loaded(security.cluster_secret,
+                                             load_cluster_secret(config, security.admin.token)));
     return security;
 }
 

@@ -4,6 +4,7 @@
 #include <memory>
 #include <vector>
 
+#include "walrus/net/peers/cluster_secret.h"
 #include "walrus/node/config/door_settings.h"
 #include "walrus/node/config/security_files.h"
 
@@ -14,8 +15,9 @@ struct ClientSecurity {
     net::ServerTls tls = {};                        // For the text and the main Kafka listener.
     std::vector<net::ServerTls> listener_tls = {};  // It has an entry for each of kafka_listeners.
     kafka::Admission admission = {};
-    std::shared_ptr<const Rules> rules = {};  // Null if authorization is off.
-    AdminAccess admin = {};                   // Its mapper applies to all listeners.
+    std::shared_ptr<const Rules> rules = {};    // Null if authorization is off.
+    AdminAccess admin = {};                     // Its mapper applies to all listeners.
+    net::ClusterSecretPtr cluster_secret = {};  // Client security requires it of the peers.
 };
 
 // Validates and loads all files.  Fails with kInvalidArgument, for the first one that is rejected.

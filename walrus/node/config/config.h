@@ -54,6 +54,13 @@ struct OAuthConfig {
     bool operator==(const OAuthConfig&) const = default;
 };
 
+// Whom Kafka's own settings admit as a broker, if no cluster secret decides that.
+enum class KafkaPeerRule : std::uint8_t {
+    kNone,        // They do not apply.
+    kAnyClient,   // Each client of the inter-broker listener has full access.
+    kSuperUsers,  // A certificate must belong to one of super.users.
+};
+
 // The parts of a Kafka configuration that are not settings.  They are never shown.
 struct ImportedConfig {
     // If it is set, SCRAM and PLAIN need no users file.  It has the passwords, by user.
@@ -65,6 +72,9 @@ struct ImportedConfig {
     std::string jaas_file = {};
     std::map<std::string, net::StorePasswords> listener_passwords = {};
     std::optional<net::StorePasswords> peer_passwords = {};
+    std::vector<std::string> peer_secrets = {};  // From the brokers' own SASL logins.
+    KafkaPeerRule peer_rule = KafkaPeerRule::kNone;
+    bool is_peer_tls_one_way = false;
     std::uint32_t preferred_node_id = 0;  // A new broker with seeds takes this id if it is unused.
     std::size_t first_brokers = 0;  // Unless it is 0, a new cluster waits for these, not for seeds.
     bool is_seed_registry = false;  // The process takes the place of a dedicated controller.
@@ -164,6 +174,9 @@ struct Config {
     std::string peer_tls_cert;              // PEM files; "" for all three: without TLS.
     std::string peer_tls_key;
     std::string peer_tls_ca;
+    std::string peer_tls_client_cert;  // "": peer_tls_cert.
+    std::string peer_tls_client_key;
+    std::string cluster_secret_file;
     std::uint64_t first_start_wait_ms = 5'000;
     // docs/operations/failure-detection.md has the measurements behind this default.
     std::uint64_t broker_session_timeout_ms = 1'500;

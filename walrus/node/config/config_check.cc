@@ -96,7 +96,13 @@ void check_peer_tls(const Config& config, std::vector<std::string>& problems) {
         if (path->empty()) absent += (absent.empty() ? "" : ", ") + std::string(name);
     const bool is_none =
         config.peer_tls_cert.empty() && config.peer_tls_key.empty() && config.peer_tls_ca.empty();
-    if (!absent.empty() && !is_none)
+    if (config.peer_tls_client_cert.empty() != config.peer_tls_client_key.empty() ||
+        (is_none && !config.peer_tls_client_cert.empty()))
+        problems.emplace_back(
+            "peer_tls_client_cert, peer_tls_client_key: must be set together, and require "
+            "peer_tls_cert");
+    // A key store of Kafka may rely on the system's CAs.
+    if (!absent.empty() && !is_none && !config.imported.is_peer_tls_one_way)
         problems.push_back(
             fmt::format("{}: must be set, because TLS between brokers requires a certificate, its "
                         "private key and a CA",

@@ -133,6 +133,8 @@ void keep_door_settings(const Config& from, Config& to) {
     to.connections_max_reauth_ms = from.connections_max_reauth_ms;
     to.oauth = from.oauth;
     to.admin_token_file = from.admin_token_file;
+    to.cluster_secret_file = from.cluster_secret_file;
+    to.imported.peer_secrets = from.imported.peer_secrets;
     to.admin_tls_only = from.admin_tls_only;
     to.admin_allowed_hosts = from.admin_allowed_hosts;
 }

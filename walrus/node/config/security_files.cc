@@ -6,8 +6,8 @@
 
 #include "walrus/base/clock.h"
 #include "walrus/net/tls/certificate_dates.h"
-#include "walrus/node/cluster/peer_options.h"
 #include "walrus/node/config/listener_security.h"
+#include "walrus/node/config/peer_credentials.h"
 
 namespace walrus::node {
 namespace {
@@ -28,7 +28,11 @@ std::vector<SecurityFileGroup> security_file_groups(const Config& config) {
         {kJaas, "users of the JAAS file", {config.imported.jaas_file}},
         {kAcls, "ACLs of acl_file", {config.client_rules}},
         {kAdminToken, "contents of admin_token_file", {config.admin_token_file}},
-        {kPeerTls, "peer certificates", paths_of(peer_tls_files(config))},
+        {kClusterSecret, "contents of cluster_secret_file", {config.cluster_secret_file}},
+        {kPeerTls,
+         "peer certificates",
+         {config.peer_tls_cert, config.peer_tls_key, config.peer_tls_ca,
+          config.peer_tls_client_cert, config.peer_tls_client_key}},
     };
     const std::vector<kafka::Listener> listeners = valid_listeners(config);
     for (std::size_t i = 0; i < listeners.size(); ++i)
@@ -63,7 +67,8 @@ Status check_tls_files(std::string_view name, const net::TlsFiles& files) {
 }
 
 Status check_peer_files(const Config& config) {
-    return check_tls_files("peer TLS", peer_tls_files(config));
+    WALRUS_RETURN_IF_ERROR(check_tls_files("peer TLS", peer_tls_files(config)));
+    return check_tls_files("peer TLS", peer_client_tls_files(config));
 }
 
 }  // namespace walrus::node

@@ -26,6 +26,7 @@ struct SecurityFileGroup {
         kJaas,
         kAcls,
         kAdminToken,
+        kClusterSecret,
         kPeerTls,
     };
 

@@ -9,6 +9,7 @@
 #include "walrus/node/access/access_store.h"
 #include "walrus/node/config/door_settings.h"
 #include "walrus/node/config/listener_security.h"
+#include "walrus/node/config/peer_credentials.h"
 #include "walrus/oauth/token_verifier.h"
 
 namespace walrus::node {
@@ -33,33 +34,13 @@ bool allows_everything_to_anonymous(const Rules* acls) {
 }  // namespace
 
 SecurityWarnings config_warnings(const Config& config) {
-    SecurityWarnings warnings;
-    if (config.peer_tls_cert.empty() && !is_loopback_host(config.raft_host))
-        warnings.push_back(
-            {"peer_listener_without_tls",
-             fmt::format("the peer listener on {} (raft_host) has no TLS, so any host that can "
-                         "connect can join the cluster and read all records and credentials, "
-                         "regardless of client authentication and ACLs; set peer_tls_cert, "
-                         "peer_tls_key and peer_tls_ca, or restrict raft_port with a firewall",
-                         config.raft_host)});
-    std::map<std::string, std::string> client_cas = {
-        {config.client_tls_files.authority, "client_tls_ca"}};
-    std::map<std::string, std::optional<net::StorePasswords>> passwords;
-    for (const kafka::Listener& listener : valid_listeners(config)) {
-        client_cas.emplace(listener.tls_files.authority, listener.name + ".tls_ca");
-        passwords[listener.tls_files.authority] = listener.tls_files.passwords;
-    }
-    for (const auto& [path, setting] : client_cas) {
-        const std::string shared = net::shared_authority(config.peer_tls_ca, path, passwords[path]);
-        if (shared.empty()) continue;
-        warnings.push_back(
-            {"shared_certificate_authority",
-             fmt::format("peer_tls_ca ({}) also trusts the certificate authority '{}' of "
-                         "{} ({}), so any client certificate can join the cluster as a "
-                         "broker and bypass ACLs; use a separate CA for peers",
-                         config.peer_tls_ca, shared, setting, path)});
-    }
-    return warnings;
+    if (is_loopback_host(config.raft_host) || !has_open_peer_listener(config)) return {};
+    return {{"peer_listener_without_tls",
+             fmt::format(
+                 "the peer listener on {} (raft_host) has no authentication, so any host that can "
+                 "connect can join the cluster; set cluster_secret_file, or restrict raft_port "
+                 "with a firewall",
+                 config.raft_host)}};
 }
 
 SecurityWarnings listener_warnings(const Config& config, const OpenPorts& ports,
@@ -79,7 +60,8 @@ SecurityWarnings listener_warnings(const Config& config, const OpenPorts& ports,
     for (const kafka::Listener& each : valid_listeners(config))
         if (!each.needs_login && each.tls_auth != net::ClientProof::kRequired)
             add("kafka-" + each.name, {each.host, each.port});
-    if (config.admin_token_file.empty() && !knows_clients(config)) add("admin", ports.admin);
+    if (config.admin_token_file.empty() && !knows_clients(config) && !config.has_authorization())
+        add("admin", ports.admin);
     if (open.empty()) return {};
     return {{"unauthenticated_listeners",
              fmt::format("listeners {} accept unauthenticated clients with full access; set "
@@ -92,6 +74,10 @@ SecurityWarning reload_warning(const std::string& problem) {
     return {"security_reload_failed",
             fmt::format("the previous security files stay in effect until this is corrected: {}",
                         problem)};
+}
+
+SecurityWarning transition_warning(std::string description) {
+    return {"cluster_secret_not_in_force", std::move(description)};
 }
 
 SecurityWarnings key_warnings(const oauth::TokenVerifier& tokens) {
@@ -112,14 +98,8 @@ SecurityWarnings key_warnings(const oauth::TokenVerifier& tokens) {
 
 SecurityWarnings access_warnings(const Guard& guard) {
     SecurityWarnings warnings;
-    const AclSet& stored = guard.stored()->acls.all();
-    if (guard.file_rules() == nullptr && !stored.empty())
-        warnings.push_back(
-            {"stored_acls_not_enforced",
-             fmt::format("the cluster stores {} ACLs, but this broker enforces none of them and "
-                         "allows every request; set acl_file (client_rules) to a file with a line "
-                         "such as 'super ADMIN' and reload, or remove the ACLs",
-                         stored.size())});
+    if (std::string obstacle = guard.unenforced_acls(); !obstacle.empty())
+        warnings.push_back({"stored_acls_not_enforced", std::move(obstacle)});
     if (const AccessStore* store = guard.store();
         store != nullptr && !store->ineffective_acls().empty())
         warnings.push_back(

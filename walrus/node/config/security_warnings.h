@@ -24,7 +24,7 @@ struct SecurityWarning {
 };
 using SecurityWarnings = std::vector<SecurityWarning>;
 
-// Returns the warnings that follow from the settings and the CA files.  Reads those files.
+// Returns a warning if other hosts can join the cluster without credentials.
 SecurityWarnings config_warnings(const Config& config);
 
 // Returns a warning if unauthenticated clients on other hosts have full access at a listener.
@@ -35,6 +35,8 @@ SecurityWarnings listener_warnings(const Config& config, const OpenPorts& ports,
 SecurityWarnings access_warnings(const Guard& guard);
 // Returns the warning about a changed file that was not loaded because of `problem`.
 SecurityWarning reload_warning(const std::string& problem);
+// Returns the warning about members that may still connect without the cluster secret.
+SecurityWarning transition_warning(std::string description);
 // Returns a warning for each identity provider whose keys cannot be refreshed.
 SecurityWarnings key_warnings(const oauth::TokenVerifier& tokens);
 

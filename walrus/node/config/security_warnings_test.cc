@@ -44,14 +44,18 @@ TEST(SecurityWarningsTest, ListenersWithoutAuthenticationAreNamed) {
     EXPECT_EQ(open_listeners({}, ports, closed.get()), "");
 }
 
-TEST(SecurityWarningsTest, AReachablePeerListenerNeedsTls) {
+TEST(SecurityWarningsTest, AReachablePeerListenerNeedsAuthentication) {
     Config config;
     for (const char* host : {"0.0.0.0", "::", "10.0.0.1", "broker1", "127.example.org"}) {
         config.raft_host = host;
         EXPECT_THAT(text_of(config_warnings(config)), HasSubstr("peer_listener_without_tls"));
     }
-    config.peer_tls_cert = "broker.pem";
-    EXPECT_EQ(text_of(config_warnings(config)), "");
+    for (const auto setting :
+         {&Config::peer_tls_cert, &Config::cluster_secret_file, &Config::super_users}) {
+        Config secured = config;
+        secured.*setting = "value";
+        EXPECT_EQ(text_of(config_warnings(secured)), "");
+    }
 }
 
 }  // namespace

@@ -253,8 +253,8 @@ std::vector<Setting> admin_settings() {
             "Port of the admin listener. 0 picks a free port, and \"off\" disables the listener."),
         text<&C::admin_token_file>(
             "admin_token_file", "FILE",
-            "File whose first line is the admin token. If it is set, admin requests from other "
-            "hosts must send the token, except for health checks."),
+            "File whose first line is the admin token. If it is set, admin requests need a token "
+            "or an authorized client certificate, except for health checks."),
         on_off<&C::admin_tls_only>("admin_tls_only",
                                    "Require HTTPS for admin requests from other hosts, except for "
                                    "health checks. The admin listener presents client_tls_cert."),
@@ -527,8 +527,14 @@ std::vector<Setting> cluster_settings() {
     };
 }
 
-std::vector<Setting> peer_tls_settings() {
+std::vector<Setting> peer_security_settings() {
     return {
+        text<&C::cluster_secret_file>(
+            "cluster_secret_file", "FILE",
+            "File with the secret by which brokers authenticate each other. Use the same file on "
+            "all brokers. Without it, a secured "
+            "broker needs peer certificates from a separate CA, or uses its admin token as the "
+            "secret."),
         text<&C::peer_tls_cert>("peer_tls_cert", "FILE",
                                 "PEM file with the certificate chain that this broker presents to "
                                 "other brokers. Setting it turns on mutual TLS at the peer "
@@ -537,8 +543,15 @@ std::vector<Setting> peer_tls_settings() {
                                "PEM file with the unencrypted private key for peer_tls_cert."),
         text<&C::peer_tls_ca>("peer_tls_ca", "FILE",
                               "PEM file with the certificate authorities (CAs) that issue broker "
-                              "certificates. Any holder of such a certificate can join the "
-                              "cluster, so do not use the same CA for clients."),
+                              "certificates. If they also issue the certificates of clients, the "
+                              "brokers need a cluster secret too."),
+        text<&C::peer_tls_client_cert>(
+            "peer_tls_client_cert", "FILE",
+            "PEM file with the certificate chain that this broker presents when it connects to "
+            "other brokers. Set it if peer_tls_cert lacks the usage clientAuth."),
+        text<&C::peer_tls_client_key>(
+            "peer_tls_client_key", "FILE",
+            "PEM file with the unencrypted private key for peer_tls_client_cert."),
     };
 }
 
@@ -562,7 +575,7 @@ std::vector<Setting> make_settings() {
     add("Object storage", object_store_settings());
     add("Cluster", cluster_settings());
     add("Cluster", maintenance_settings());
-    add("TLS between brokers", peer_tls_settings());
+    add("Security between brokers", peer_security_settings());
     add("Server log", logging_settings());
     return all;
 }

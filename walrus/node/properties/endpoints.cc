@@ -150,28 +150,21 @@ void translate_listeners(Translation& translation, const Endpoints& endpoints) {
     constexpr const char* kSpareAdminPort = "5999";  // The image's health check tries it too.
     const Port admin_port = Config().admin_port;
     bool is_admin_port_taken = endpoints.controller.bound.port == admin_port;
-    bool is_secured = translation.take({"authorizer.class.name"}) != nullptr;
     std::vector<std::string> entries;
     for (const Endpoint& each : endpoints.clients) {
         entries.push_back(fmt::format("{}={}://{}={}", each.name, each.protocol, each.bound.text(),
                                       each.advertised.text()));
         is_admin_port_taken = is_admin_port_taken || each.bound.port == admin_port;
-        is_secured = is_secured || each.protocol != "plaintext";
     }
     translation.set("kafka_listeners", fmt::format("{}", fmt::join(entries, ",")),
                     endpoints.source);
     translation.set("kafka_port", "off", endpoints.source);
     if (!translation.has_native("client_port"))
         translation.set("client_port", "off", endpoints.source);
-    // Outside a container, other brokers and other users share the loopback address, at which the
-    // admin listener requires no credentials.
+    // Outside a container, other brokers may share the host.
     const bool is_container = translation.imported.uses_variables;
     if (!translation.has_native("admin_port") && (!is_container || is_admin_port_taken))
-        translation.set("admin_port",
-                        is_container ? kSpareAdminPort
-                        : is_secured ? "off"
-                                     : "0",
-                        endpoints.source);
+        translation.set("admin_port", is_container ? kSpareAdminPort : "0", endpoints.source);
 }
 
 }  // namespace walrus::node::properties

@@ -10,6 +10,9 @@
 namespace walrus::node::properties {
 namespace {
 
+constexpr const char* kPlainModule = "org.apache.kafka.common.security.plain.PlainLoginModule";
+constexpr const char* kScramModule = "org.apache.kafka.common.security.scram.ScramLoginModule";
+
 using Options = std::map<std::string, std::string>;
 
 Result<std::vector<protocol::LoginModule>> modules_of(std::string_view text,
@@ -44,8 +47,7 @@ Result<Options> module_options(std::string_view text, const std::string& listene
 
 Result<Passwords> jaas_users(std::string_view text, const std::string& listener) {
     constexpr std::string_view kUserOption = "user_";
-    const auto options =
-        module_options(text, listener, "org.apache.kafka.common.security.plain.PlainLoginModule");
+    const auto options = module_options(text, listener, kPlainModule);
     if (!options) return options.error();
     Passwords users;
     for (const auto& [name, password] : *options)
@@ -54,9 +56,8 @@ Result<Passwords> jaas_users(std::string_view text, const std::string& listener)
     return users;
 }
 
-Result<Passwords> jaas_scram_login(std::string_view text, const std::string& listener) {
-    auto options =
-        module_options(text, listener, "org.apache.kafka.common.security.scram.ScramLoginModule");
+Result<Passwords> jaas_login(std::string_view text, const std::string& listener, bool is_scram) {
+    auto options = module_options(text, listener, is_scram ? kScramModule : kPlainModule);
     if (!options) return options.error();
     const std::string& user = (*options)["username"];
     const std::string& password = (*options)["password"];

@@ -17,7 +17,7 @@ using Passwords = std::map<std::string, std::string>;  // By user.
 
 // Returns the users of the PlainLoginModule.
 Result<Passwords> jaas_users(std::string_view text, const std::string& listener);
-// Returns the user as whom the broker itself authenticates with the ScramLoginModule, if any.
-Result<Passwords> jaas_scram_login(std::string_view text, const std::string& listener);
+// Returns the user as whom the broker itself authenticates with PLAIN or a SCRAM mechanism, if any.
+Result<Passwords> jaas_login(std::string_view text, const std::string& listener, bool is_scram);
 
 }  // namespace walrus::node::properties

@@ -79,13 +79,12 @@ void translate_seeds(Translation& translation, const Endpoints& endpoints, const
         if (!is_only_voter)
             return translation.reject(
                 source,
-                "the controller or inter-broker listener is secured, and Walrus brokers "
-                "authenticate each other only with certificates of a separate CA; set "
-                "WALRUS_PEER_TLS_CERT, WALRUS_PEER_TLS_KEY and WALRUS_PEER_TLS_CA on every node");
-        translation.warnings.emplace_back(
-            "the peer listener is bound to loopback, and does not authenticate the processes of "
-            "this host; to secure it or to add brokers, set peer_tls_cert, peer_tls_key and "
-            "peer_tls_ca");
+                "the brokers cannot authenticate each other with these settings of the controller "
+                "listener and the inter-broker listener; "
+                "give SSL a key store and a truststore, and give SASL a PLAIN or SCRAM login "
+                "(sasl.mechanism.controller.protocol, "
+                "sasl.mechanism.inter.broker.protocol) or set WALRUS_CLUSTER_SECRET_FILE on every "
+                "node");
         advertised = bound = {"127.0.0.1", bound.port};
         seeds = {advertised.text()};
     }

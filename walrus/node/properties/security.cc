@@ -164,20 +164,25 @@ std::vector<std::string> translate_sasl(Translation& translation, const Endpoint
     return mechanisms;
 }
 
+// Returns the user as whom a broker logs in at `listener`, if it uses PLAIN or SCRAM there.
+Passwords own_login(Translation& translation, const Endpoint& listener,
+                    const std::string& mechanism) {
+    const bool is_scram = mechanism.starts_with("SCRAM-");
+    if (!listener.has_sasl() || (!is_scram && mechanism != "PLAIN")) return {};
+    const std::string entry =
+        translation.take_value({listener.key(mechanism + ".sasl.jaas.config")});
+    return (entry.empty() ? jaas_login(static_jaas(translation), listener.name, is_scram)
+                          : jaas_login(entry, "", is_scram))
+        .value_or(Passwords());
+}
+
 // Kafka's first SCRAM users come from `kafka-storage format`.  The user as whom its brokers
 // authenticate must be among them, so the properties reveal that one.
 void translate_scram_users(Translation& translation, const Endpoints& endpoints) {
-    const Endpoint& inter_broker = endpoints.clients.front();
     const std::string mechanism = translation.take_value({"sasl.mechanism.inter.broker.protocol"});
     Passwords& users = *translation.imported.users;
-    if (inter_broker.has_sasl() && mechanism.starts_with("SCRAM-")) {
-        const std::string entry =
-            translation.take_value({inter_broker.key(mechanism + ".sasl.jaas.config")});
-        const auto login = entry.empty()
-                               ? jaas_scram_login(static_jaas(translation), inter_broker.name)
-                               : jaas_scram_login(entry, "");
-        users.merge(login.value_or(Passwords()));
-    }
+    if (mechanism.starts_with("SCRAM-"))
+        users.merge(own_login(translation, endpoints.clients.front(), mechanism));
     if (users.empty() && !translation.has_native("client_users"))
         translation.warnings.emplace_back(
             "a new cluster has no SCRAM users; create them through another listener, or put those "
@@ -186,6 +191,22 @@ void translate_scram_users(Translation& translation, const Endpoints& endpoints)
     if (translation.take({"authorizer.class.name"}) == nullptr &&
         !translation.has_native("client_rules") && !translation.has_native("super_users"))
         translation.set("allow_everyone_if_no_acl_found", "true", endpoints.source);
+}
+
+// Returns true if Kafka lets a client without credentials act as a broker at `listener`.
+bool admits_anonymous_brokers(Translation& translation, const Endpoint& listener) {
+    if (listener.has_sasl() ||
+        (listener.has_tls() &&
+         client_auth_of(translation, listener, stores_of(translation, listener)) == "required"))
+        return false;
+    for (const char* const setting : {"client_rules", "super_users", "admin_token_file"})
+        if (translation.has_native(setting)) return false;
+    std::string supers = translation.take_value({"super.users"});
+    std::erase(supers, ' ');
+    return translation.take({"authorizer.class.name"}) == nullptr ||
+           fmt::format(";{};", supers).find(";User:ANONYMOUS;") != std::string::npos ||
+           protocol::lower_case_property(
+               translation.take_value({"allow.everyone.if.no.acl.found"})) == "true";
 }
 
 struct Scope {
@@ -263,21 +284,39 @@ bool secure_peers(Translation& translation, const Endpoints& endpoints, bool is_
     const Endpoint& controller = endpoints.controller;
     const Endpoint& replication =
         endpoints.clients.empty() ? controller : endpoints.clients.front();
-    if (translation.has_native("peer_tls_cert") ||
-        (controller.protocol == "plaintext" && replication.protocol == "plaintext"))
+    if (translation.has_native("peer_tls_cert")) return true;
+    ImportedConfig& imported = translation.imported;
+    for (const auto& [listener, property] :
+         {std::pair(&controller, "sasl.mechanism.controller.protocol"),
+          std::pair(&replication, "sasl.mechanism.inter.broker.protocol")})
+        for (const auto& [user, password] :
+             own_login(translation, *listener, translation.take_value({property})))
+            imported.peer_secrets.push_back(fmt::format("{}\n{}", user, password));
+    const bool has_secret =
+        !imported.peer_secrets.empty() || translation.has_native("cluster_secret_file");
+    const bool has_sasl = controller.has_sasl() || replication.has_sasl();
+    const bool is_open = admits_anonymous_brokers(translation, controller) &&
+                         admits_anonymous_brokers(translation, replication);
+    if (has_sasl && !has_secret) return false;
+    if (!controller.has_tls() && !replication.has_tls()) {
+        if (is_open) imported.peer_rule = KafkaPeerRule::kAnyClient;
         return true;
-    // Every certificate of the truststore can join as a broker.  That grants nothing new only if
-    // such a certificate has full access in Kafka too.
-    if (is_only_voter || controller.has_sasl() || replication.has_sasl() ||
-        translation.take({"authorizer.class.name"}) != nullptr)
-        return false;
+    }
     const net::TlsFiles files =
         stores_of(translation, controller.has_tls() ? controller : replication);
-    if (files.key.empty() || files.authority.empty()) return false;
+    const bool is_one_way = has_sasl || is_open;
+    if (is_only_voter || files.key.empty() || (!is_one_way && files.authority.empty()))
+        return false;
+    imported.is_peer_tls_one_way = is_one_way;
+    // Without an authorizer, every certificate of the truststore has full access in Kafka too.
+    if (!has_secret)
+        imported.peer_rule = is_open || translation.take({"authorizer.class.name"}) == nullptr
+                                 ? KafkaPeerRule::kAnyClient
+                                 : KafkaPeerRule::kSuperUsers;
     translation.set("peer_tls_cert", files.certificate, endpoints.source);
     translation.set("peer_tls_key", files.key, endpoints.source);
-    translation.set("peer_tls_ca", files.authority, endpoints.source);
-    translation.imported.peer_passwords = files.passwords;
+    if (!files.authority.empty()) translation.set("peer_tls_ca", files.authority, endpoints.source);
+    imported.peer_passwords = files.passwords;
     return true;
 }
 

@@ -8,8 +8,9 @@ namespace walrus::node::properties {
 void translate_listener_security(Translation& translation, const Endpoints& endpoints);
 void translate_authorizer(Translation& translation);
 
-// Returns true if the peer listener is as well protected as Kafka's controller listener and
-// inter-broker listener.  It uses their key stores if that is safe, and if there are other voters.
+// Protects the peer listener as Kafka protects its controller listener and inter-broker listener.
+// The brokers' own SASL logins become the cluster secret, and their key stores are used for TLS.
+// Returns false if that is impossible, and for TLS on the only voter.
 bool secure_peers(Translation& translation, const Endpoints& endpoints, bool is_only_voter);
 
 }  // namespace walrus::node::properties

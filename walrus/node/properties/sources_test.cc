@@ -157,7 +157,8 @@ TEST_F(KafkaConfigTest, WhatCannotBeHonouredIsRejectedByName) {
              {"listener.security.protocol.map=OUTER:SASL_PLAINTEXT", "Kerberos"},
              {"listener.security.protocol.map=OUTER:SSL", "ssl.keystore.location"},
              {"listener.security.protocol.map=", "'outer'"},
-             {"listener.security.protocol.map=OUTER:PLAINTEXT,CONTROLLER:SASL_SSL", "PEER_TLS_CA"},
+             {"listener.security.protocol.map=OUTER:PLAINTEXT,CONTROLLER:SASL_SSL",
+              "CLUSTER_SECRET_FILE"},
              {"config.providers=env\nbroker.rack=${env:RACK}", "config.providers"},
              {"controller.quorum.voters=\nzookeeper.connect=zk:2181", "ZooKeeper"},
              {"controller.quorum.voters=\nprocess.roles=broker", "a cluster requires"},
@@ -168,14 +169,47 @@ TEST_F(KafkaConfigTest, WhatCannotBeHonouredIsRejectedByName) {
     }
 }
 
-TEST_F(KafkaConfigTest, BrokersShareTheTruststoreOfClientsOnlyWithoutAnAuthorizer) {
+TEST_F(KafkaConfigTest, TheInterBrokerLoginIsTheClusterSecret) {
+    const std::string login =
+        "sasl.enabled.mechanisms=PLAIN\nsasl.mechanism.inter.broker.protocol=PLAIN\n"
+        "listener.name.plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain."
+        "PlainLoginModule required username=b password=p user_b=p;\n";
+    add_to_three_nodes(login +
+                       "listener.security.protocol.map=OUTER:PLAINTEXT,PLAINTEXT:SASL_PLAINTEXT");
+    EXPECT_THAT(resolve().value().config.imported.peer_secrets, ::testing::ElementsAre("b\np"));
+    EXPECT_EQ(shown("peer_tls_cert"), R"("")");
+    add_to_three_nodes(login +
+                       "listener.security.protocol.map=OUTER:PLAINTEXT,PLAINTEXT:SASL_SSL\n"
+                       "ssl.keystore.location=keys");
+    EXPECT_EQ(shown("peer_tls_cert"), R"("keys")");
+    EXPECT_TRUE(resolve().value().config.imported.is_peer_tls_one_way);
+}
+
+TEST_F(KafkaConfigTest, PeersNeedNoSecretOnlyWhereKafkaGivesAnonymousClientsFullAccess) {
+    const std::string authorizer =
+        "authorizer.class.name=kafka.security.authorizer.AclAuthorizer\n";
+    for (const auto& [lines, rule] : std::map<std::string, KafkaPeerRule>{
+             {"", KafkaPeerRule::kAnyClient},
+             {authorizer + "super.users=User:a; User:ANONYMOUS", KafkaPeerRule::kAnyClient},
+             {authorizer + "super.users=User:a", KafkaPeerRule::kNone},
+             {"walrus.admin.token.file=token", KafkaPeerRule::kNone}}) {
+        add_to_three_nodes(lines);
+        EXPECT_EQ(resolve().value().config.imported.peer_rule, rule) << lines;
+    }
+}
+
+TEST_F(KafkaConfigTest, WithAnAuthorizerOnlyTheCertificatesOfSuperUsersMakeBrokers) {
     const std::string tls =
         "listener.security.protocol.map=OUTER:SSL,PLAINTEXT:SSL\nssl.keystore.location=keys\nssl."
         "truststore.location=cas\n";
     add_to_three_nodes(tls);
     EXPECT_EQ(shown("peer_tls_ca"), R"("cas")");
-    add_to_three_nodes(tls + "authorizer.class.name=kafka.security.authorizer.AclAuthorizer");
-    EXPECT_THAT(shown("peer_tls_ca"), HasSubstr("separate CA"));
+    EXPECT_TRUE(resolve().value().config.imported.is_peer_tls_one_way);
+    add_to_three_nodes(
+        tls +
+        "ssl.client.auth=required\nauthorizer.class.name=kafka.security.authorizer.AclAuthorizer");
+    EXPECT_FALSE(resolve().value().config.imported.is_peer_tls_one_way);
+    EXPECT_EQ(resolve().value().config.imported.peer_rule, KafkaPeerRule::kSuperUsers);
     sources.environment = {"WALRUS_PEER_TLS_CERT=a", "WALRUS_PEER_TLS_KEY=b",
                            "WALRUS_PEER_TLS_CA=c"};
     EXPECT_TRUE(resolve().value().config.has_authorization());

@@ -29,7 +29,9 @@ Status check_before_waiting(const ResolvedConfig& resolved) {
 Result<member::SeedDecision> ask_seeds(const Config& config, const ServerEvents& events) {
     net::AsioLoop loop;
     SystemRandom random;
-    const auto transport = net::PeerTransport::listen(loop, random, transport_options(config));
+    const auto listening = transport_options(config);
+    if (!listening) return listening.error();
+    const auto transport = net::PeerTransport::listen(loop, random, *listening);
     if (!transport) return transport.error();
     const member::SeedOptions options{.seeds = config.seeds,
                                       .peer_address = (*transport)->address(),
@@ -90,7 +92,9 @@ Status choose_identity(ResolvedConfig& resolved, const ServerEvents& events) {
 Status run_seed_registry(const Config& config, const std::function<void()>& on_ready) {
     net::AsioLoop loop;
     SystemRandom random;
-    const auto transport = net::PeerTransport::listen(loop, random, transport_options(config));
+    const auto listening = transport_options(config);
+    if (!listening) return listening.error();
+    const auto transport = net::PeerTransport::listen(loop, random, *listening);
     if (!transport) return transport.error();
     const auto registry = member::SeedRegistry::open(env::posix_env(), config.data_dir, **transport,
                                                      random.next() | 1U);

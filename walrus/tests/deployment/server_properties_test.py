@@ -51,8 +51,8 @@ class ServerProperties(unittest.TestCase):
             [*self.command, "--loops=3", f"--log-file={self.files}/log"], text=True,
             stdout=subprocess.PIPE, env=os.environ | variables))
         self.addCleanup(broker.kill)
-        self.assertEqual(broker.stdout.readline(),
-                         f"walrusd ready client=off kafka=127.0.0.1:{self.first} admin=off\n")
+        self.assertIn(f"walrusd ready client=off kafka=127.0.0.1:{self.first} admin=127.0.0.1:",
+                      broker.stdout.readline())
         self.assertTrue((self.files / "data/node_7").is_dir())
         return broker
 
@@ -125,6 +125,57 @@ class ServerProperties(unittest.TestCase):
         self.assertTrue(value in leader.fetch("t", 0)[1])
         self.assertEqual(client.create_topic("u", 1, {"max.message.bytes": str(20 << 20)})[0],
                          INVALID_CONFIG)
+
+    def start_voter(self, node, ports, properties):
+        """Starts one of several brokers whose listeners are called INNER and CONTROLLER."""
+        voters = ",".join(f"{n}@127.0.0.1:{peer}" for n, (_, peer) in list(ports.items())[:2])
+        (self.files / f"{node}.properties").write_text(f"""
+            node.id={node}
+            controller.quorum.voters={voters}
+            listeners=INNER://127.0.0.1:{ports[node][0]},CONTROLLER://127.0.0.1:{ports[node][1]}
+            inter.broker.listener.name=INNER
+            log.dirs={self.files}/{node}
+            walrus.first.start.wait.ms=0
+            {properties}""")
+        broker = self.enterContext(subprocess.Popen(
+            [os.environ["WALRUSD"], f"--config={self.files}/{node}.properties", *SMALL,
+             "--loops=2"], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True))
+        self.addCleanup(broker.kill)
+        return broker
+
+    def expect_only_members(self, member, outsider, rejection):
+        ports = {n: (free_port(), free_port()) for n in (1, 2, 3)}
+        for broker in [self.start_voter(n, ports, member) for n in (1, 2)]:
+            self.assertIn("ready", broker.stdout.readline())
+        self.assertTrue(any(rejection in line
+                            for line in self.start_voter(3, ports, outsider).stderr))
+
+    def stores_of(self, authority, name, usage=""):
+        certificate, key = authority.issue(name, usage=usage)
+        (self.files / name).write_text(certificate.read_text() + key.read_text())
+        return (f"ssl.keystore.type=PEM\nssl.keystore.location={self.files / name}\n"
+                f"ssl.truststore.type=PEM\nssl.truststore.location={authority.file}\n")
+
+    def test_brokers_authenticate_with_their_inter_broker_login_over_tls(self):
+        stores = self.stores_of(Authority(self.files / "ca"), "broker", "serverAuth")
+        member, outsider = (f"""{stores}
+            listener.security.protocol.map=INNER:SASL_SSL,CONTROLLER:PLAINTEXT
+            sasl.enabled.mechanisms=PLAIN
+            sasl.mechanism.inter.broker.protocol=PLAIN
+            listener.name.inner.plain.sasl.jaas.config=\\
+                org.apache.kafka.common.security.plain.PlainLoginModule required \\
+                username="{user}" password="{user}" user_broker="broker" user_app="app";"""
+                            for user in ("broker", "app"))
+        self.expect_only_members(member, outsider, "no cluster secret in common")
+
+    def test_only_the_certificate_of_a_super_user_makes_a_broker(self):
+        authority = Authority(self.files / "ca")
+        member, outsider = (f"""{self.stores_of(authority, name)}
+            listener.security.protocol.map=INNER:SSL,CONTROLLER:SSL
+            ssl.client.auth=required
+            authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+            super.users=User:CN=broker""" for name in ("broker", "app"))
+        self.expect_only_members(member, outsider, "waiting for the seeds")
 
     def is_served(self, port, authority, certificate=()):
         context = ssl.create_default_context(cafile=authority.file)

@@ -35,6 +35,7 @@ set(programs
   cluster_refusal_test
   cluster_test
   cluster_tls_test
+  peer_authentication_test
   compacted_topics_test
   compression_test
   configs_test
@@ -92,6 +93,7 @@ set(programs
   ../share/share_groups_test
   ../upgrade/cluster_version_test
   ../upgrade/refilling_disk_test
+  ../upgrade/secured_upgrade_test
   ../upgrade/released_access_test
   ../upgrade/released_features_test
   ../upgrade/released_test

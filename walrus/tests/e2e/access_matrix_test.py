@@ -18,6 +18,7 @@ import unittest
 from pathlib import Path
 from typing import NamedTuple
 
+from lib import peer_bytes
 from lib.certificates import Authority
 from lib.identity_provider import IdentityProvider
 from lib.kafka_wire import FETCH, PRODUCE, Wire, batch, fetch, produce, text
@@ -27,6 +28,7 @@ from lib.ports import free_port
 from lib.server_case import ServerCase
 from lib.text_client import TextClient, ask_text
 from lib.waiting import PATIENCE_S, until
+from lib.walrusd_process import ANY_PORTS, run_walrusd
 
 SASL_HANDSHAKE, SASL_AUTHENTICATE = 17, 36
 RECORD, PASSWORD, TOKEN = "confidential", "correct-horse", "0123456789abcdef" * 4
@@ -243,6 +245,14 @@ class AccessMatrix(ServerCase):
         for request in requests:
             self.assertNotIn(self.http(*request, operator)[0], (401, 403), request)
 
+    def check_peers(self, _kind, port):
+        self.assertTrue(peer_bytes.demands_secret(port, 2, PATIENCE_S))
+        for wrong in ("another-cluster-secret", PASSWORD * 2):
+            joiner = run_walrusd(f"--data-dir={self.directory}/joiner", *ANY_PORTS, *SMALL,
+                                 "--node-id=2", "--raft-port=0", f"--join=127.0.0.1:{port}",
+                                 f"--cluster-secret-file={self.write('secret', wrong)}")
+            self.assertIn("no cluster secret in common", joiner.stderr)
+
     def test_no_port_serves_a_client_without_sufficient_credentials(self):
         for kind in map(str.split, KINDS):
             with self.subTest(kind=kind):
@@ -251,9 +261,9 @@ class AccessMatrix(ServerCase):
                     checks = {self.server.port("kafka"): self.check_kafka,
                               self.named_port: self.check_named_kafka,
                               self.server.port("client"): self.check_text,
-                              self.server.port("admin"): self.check_admin}
-                    self.assertEqual(listening_ports(self.server.process.pid) - {self.peer_port},
-                                     set(checks))
+                              self.server.port("admin"): self.check_admin,
+                              self.peer_port: self.check_peers}
+                    self.assertEqual(listening_ports(self.server.process.pid), set(checks))
                     for port, check in checks.items():
                         with self.subTest(port=check.__name__):
                             check(kind, port)

@@ -7,7 +7,7 @@ import tempfile
 from pathlib import Path
 
 from lib.certificates import Authority
-from lib.one_and_three import SMALL, TOLERATE_PAUSES, Served, run_tests
+from lib.one_and_three import CLUSTER_SECRET, SMALL, TOLERATE_PAUSES, Served, run_tests
 from lib.ports import free_port
 from lib.walrusd_process import PATIENCE_S, Walrusd
 
@@ -30,6 +30,7 @@ class Access(Served):
         cls.servers = [
             Walrusd(os.environ["WALRUSD"], *SMALL, f"--node-id={i + 1}", f"--raft-port={peers[i]}",
                     f"--join=127.0.0.1:{peers[0]}" if i else "--bootstrap", TOLERATE_PAUSES,
+                    CLUSTER_SECRET,
                     "--client-login=allowed", f"--client-users={users}", f"--client-rules={rules}",
                     "--client-tls=allowed", f"--client-tls-cert={certificate}",
                     f"--client-tls-key={key}", f"--kafka-listeners=out=SASL_SSL://{cls.outside[i]}")

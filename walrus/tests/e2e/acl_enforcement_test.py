@@ -2,14 +2,19 @@
 
 import json
 import os
+import signal
 import struct
 import tempfile
 import unittest
+import urllib.error
+import urllib.request
 from pathlib import Path
 
 from lib.kafka_wire import Answer, Wire, batch, text
-from lib.one_and_three import SMALL, on_one_and_three, run_tests
+from lib.one_and_three import CLUSTER_SECRET, SMALL, on_one_and_three, run_tests
+from lib.server_case import ClusterCase
 from lib.text_client import ask_text
+from lib.waiting import until
 from lib.walrusd_process import ANY_PORTS, Walrusd, run_walrusd
 
 CREATE_ACLS, DELETE_ACLS = 30, 31
@@ -64,6 +69,11 @@ class Enforcement:
         self.assertEqual(len(denied), 1)
         return denied.pop()
 
+    def delete_denial(self, host: str) -> None:
+        deny_writes(self.servers[0], self.name, host, DELETE_ACLS)
+        for server in self.servers:
+            until("the deletion", lambda: ask_text(server.client, f"PUT {self.name} x") == "OK")
+
     def until_all_deny(self) -> None:
         for server in self.servers:
             self.until("the denial", lambda: "not allowed" in ask_text(
@@ -97,20 +107,43 @@ class Enforcement:
         self.assertEqual(deny_writes(self.servers[0], self.name, "db.example.org"), INVALID_REQUEST)
         self.assertEqual(deny_writes(self.servers[0], "*roll"), INVALID_REQUEST)
         self.assertEqual(deny_writes(self.servers[0], self.name, "127.0.0.0/8"), 0)
-        self.addCleanup(deny_writes, self.servers[0], self.name, "127.0.0.0/8", DELETE_ACLS)
+        self.addCleanup(self.delete_denial, "127.0.0.0/8")
         self.until_all_deny()
         self.assertTrue(self.is_denied())
 
-    def test_stored_acls_that_are_not_enforced_cause_a_warning(self) -> None:
+    def test_authorization_stays_on_while_the_cluster_stores_acls(self) -> None:
         self.use_acls(ALLOW_ALL)
         self.assertEqual(deny_writes(self.servers[0], self.name), 0)
+        self.addCleanup(self.delete_denial, "*")
         self.until_all_deny()
-        self.assertEqual(warning_ids(self.servers[0]), [])
-        self.use_acls(None, "but this broker enforces none of them")
-        for server in self.servers:
-            self.assertEqual(warning_ids(server), ["stored_acls_not_enforced"])
-        self.assertEqual(deny_writes(self.servers[0], self.name, api=DELETE_ACLS), 0)
-        self.until("no warning", lambda: not warning_ids(self.servers[0]))
+        self.settings.write_text("")
+        self.reload("cannot turn authorization off")
+        self.assertTrue(self.is_denied())
+
+
+class BrokerWithoutAuthorization(ClusterCase):
+    def test_it_serves_no_client_while_the_cluster_stores_acls(self) -> None:
+        first = self.node(1, CLUSTER_SECRET, "--super-users=User:ANONYMOUS")
+        second = self.node(2, CLUSTER_SECRET, f"--config={self.write('walrus.toml', '')}")
+        with second.text_client() as connected:
+            self.assertEqual(connected.ask("REGISTER t"), "OK")
+            self.assertEqual(deny_writes(first, "t"), 0)
+            second.wait_for_log("closing all client connections", "authorization is off")
+            self.assertIsNone(connected.receive())
+        for path, status in (("/v1/topics", 401), ("/v1/access", 401), ("/readyz", 503)):
+            with self.assertRaises(urllib.error.HTTPError) as refusal:
+                urllib.request.urlopen(f"http://{second.admin}{path}")
+            self.assertEqual(refusal.exception.code, status)
+        self.assertEqual(warning_ids(second), ["stored_acls_not_enforced"])
+
+        self.assertEqual(second.end(), 0)
+        second.start(wait=False)
+        until("the restart", lambda: "serves no client" in second.log().rpartition("starting")[2])
+        with self.assertRaises(ConnectionError):
+            Wire(second.kafka)
+        self.write("walrus.toml", 'super_users = "User:ANONYMOUS"')
+        second.send_signal(signal.SIGHUP)
+        second.wait_until_ready()
 
 
 class Startup(unittest.TestCase):

@@ -11,7 +11,7 @@ from lib.certificates import KEY, Authority
 from lib.kafka_wire import Wire, batch
 from lib.one_and_three import on_one_and_three, run_tests
 from lib.text_client import TextClient
-from lib.walrusd_process import ANY_PORTS, PATIENCE_S, run_walrusd
+from lib.walrusd_process import PATIENCE_S
 
 TOPIC_AUTHORIZATION_FAILED = 29
 SUBJECT = "/CN=App/emailAddress=a@example.org"
@@ -136,18 +136,6 @@ class CertificatePrincipals:
         self.assertEqual(self.outcomes(self.app), {"denied"})
         self.configure("", "RULE:^OU=(.*)$/$1/")
         self.assertEqual(self.outcomes(self.app), {"rejected"})
-
-    def test_a_ca_that_peers_and_clients_share_causes_a_warning(self) -> None:
-        bundle = self.root.directory / "bundle.pem"
-        bundle.write_text(self.clients.read_text() + self.peers.read_text())
-        self.configure("", client_ca=bundle)
-        self.servers[0].wait_for_log("level=warn", "certificate authority 'CN=peers'")
-        self.assertEqual(self.warning_ids(), ["shared_certificate_authority"])
-        self.write_files("")
-        checked = run_walrusd("--check-config", f"--data-dir={self.root.directory}", *ANY_PORTS,
-                              *self.flags, f"--peer-tls-ca={self.root.file}")
-        self.assertEqual(checked.returncode, 0, checked.stderr)
-        self.assertIn("also trusts the certificate authority 'CN=clients'", checked.stderr)
 
 
 if __name__ == "__main__":

@@ -99,33 +99,6 @@ class OneBroker(CliCase):
         self.cli("groups", "reset-offsets", "readers", "aliased", "--to", "end")
 
 
-class PartlyEnforcedAcls(CliCase):
-    """Broker 1 has an ACL file, and broker 2 has none."""
-
-    @classmethod
-    def setUpClass(cls) -> None:
-        acls = Path(cls.enterClassContext(tempfile.TemporaryDirectory()), "acls")
-        acls.write_text("allow * all everything\n")
-        peer = free_port()
-        cls.servers = [
-            Walrusd(os.environ["WALRUSD"], *SMALL, "--bootstrap", f"--raft-port={peer}",
-                    f"--client-rules={acls}"),
-            Walrusd(os.environ["WALRUSD"], *SMALL, "--node-id=2", f"--raft-port={free_port()}",
-                    f"--join=127.0.0.1:{peer}")]
-
-    def test_acls_add_and_list_name_the_broker_that_does_not_enforce_them(self) -> None:
-        cluster = (f"--admin-token-file={self.servers[0].data_dir}/host-token-1", "cluster")
-        self.until("both brokers", lambda: self.cli(*cluster, "nodes").count("live") == 2)
-        self.cli(*cluster, "transfer", "--controller", "--to", "1")
-        acl = ("deny", "bob", "write", "topic:a,b")
-        for command in (("add", *acl), ("list",)):
-            self.assertRegex(self.cli("--quiet", "acls", *command), "topic:a .*\n.*topic:b ")
-            self.assertIn("ACLs are not enforced on broker 2", self.errors)
-            self.assertNotIn("broker 1", self.errors)
-        self.cli("acls", "remove", *acl)
-        self.assertNotIn("bob", self.cli("acls", "list"))
-
-
 class FakeAdminApi(unittest.TestCase):
     """The admin API serves `self.documents`, and responds with 404 to any other request."""
 

@@ -19,7 +19,7 @@ from confluent_kafka import Consumer, Producer, TopicPartition  # type: ignore[i
 from confluent_kafka.admin import AdminClient, NewTopic  # type: ignore[import]
 
 from lib.kafka_brokers import ROOT, wait_for_port
-from lib.one_and_three import start_cluster
+from lib.one_and_three import CLUSTER_SECRET, start_cluster
 from lib.ports import free_port
 from lib.waiting import until
 
@@ -171,7 +171,7 @@ def main() -> int:
                       "--operation Describe --operation DescribeConfigs --group * --cluster"):
             kafka_tool("AclCommand", kafka, f"--add --allow-principal User:reader {grant}")
         (work / "acls").write_text("allow * all everything\n")
-        servers = start_cluster(options.walrusd, 3, f"--acl-file={work}/acls")
+        servers = start_cluster(options.walrusd, 3, f"--acl-file={work}/acls", CLUSTER_SECRET)
         walrus = [stack.enter_context(closing(server)).kafka for server in servers][0]
         load = Load(kafka)
         flink = stack.enter_context(closing(

@@ -14,12 +14,14 @@ import subprocess
 import urllib.error
 
 from lib.kafka_wire import Wire
+from lib.one_and_three import SECRET_FILE
 from lib.waiting import PATIENCE_S, until
 from lib.walrusd_process import Walrusd, clean_environment, run_walrusd
 
 SETTINGS = {"ring_size_bytes": 1 << 20, "wal_file_bytes": 2 << 20, "max_connections": 200,
             "memory_budget": "256MiB", "io_backend": "buffered", "first_start_wait_ms": 0,
-            "monitor_check_ms": 200, "retention_check_interval_ms": 200}
+            "monitor_check_ms": 200, "retention_check_interval_ms": 200,
+            "cluster_secret_file": SECRET_FILE}
 
 
 class Broker(Walrusd):

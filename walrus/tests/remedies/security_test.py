@@ -4,6 +4,7 @@ import urllib.error
 import urllib.request
 
 from lib.certificates import Authority
+from lib.one_and_three import SECRET_FILE
 from lib.waiting import PATIENCE_S, until
 from remedy_case import PUBLIC_ADDRESS, RemedyCase, main, printed_command
 
@@ -124,17 +125,17 @@ class Authorization(SecurityCase):
         self.cli(f"{self.admin} acls add allow alice read group:billing")
         self.expect_success(consume)
 
-    def test_stored_acls_are_enforced_with_an_acl_file_or_removed(self):
+    def test_stored_acls_are_enforced_once_the_broker_has_an_acl_file(self):
         acl = f"allow alice read topic:{self.topic}"
         self.cli(f"{self.admin} acls add {acl}")
-        self.cluster.reload(acl_file=None)
-        self.expect_finding("^stored_acls_not_enforced")
-        self.cluster.reload(acl_file=self.acls)
-        self.expect_no_finding(options=self.admin)
+        broker = self.cluster[3]
+        broker.end()
+        broker.start(wait=False, acl_file=None)
+        broker.wait_for_log("serves no client", "set acl_file")
+        broker.reload(acl_file=self.acls)
+        broker.wait_until_ready()
+        self.expect_no_finding(at=broker, options=self.admin)
         self.expect_rejection(f"{as_user('alice')} topics delete {self.topic}", "authoriz")
-        self.cluster.reload(acl_file=None)
-        self.cli(f"{self.admin} acls remove {acl}")
-        self.expect_no_finding()
 
     def test_acls_that_can_never_match_are_corrected(self):
         self.cli(f"{self.admin} acls add allow alice read topic:*roll")
@@ -144,9 +145,20 @@ class Authorization(SecurityCase):
         self.expect_no_finding(options=self.admin)
 
 
+class ClusterSecret(SecurityCase):
+    def test_the_secret_ends_the_warnings_once_all_brokers_have_it(self):
+        cluster = self.start_cluster(cluster_secret_file=None)
+        cluster[3].restart(raft_host=PUBLIC_ADDRESS)
+        self.expect_finding("^peer_listener_without_tls", cluster[3])
+        cluster[3].reload(cluster_secret_file=SECRET_FILE)
+        self.expect_finding("^cluster_secret_not_in_force", cluster[3])
+        cluster.reload(cluster_secret_file=SECRET_FILE)
+        self.expect_no_finding(at=cluster[3])
+
+
 class Certificates(SecurityCase):
     def test_tls_is_enabled_with_separate_cas_and_its_certificates_are_renewed(self):
-        cluster = self.start_cluster()
+        cluster = self.start_cluster(cluster_secret_file=None)
         topic = self.topic_with_record()
         peers, clients = Authority(self.directory / "peers"), Authority(self.directory / "clients")
         cluster[3].restart(raft_host=PUBLIC_ADDRESS)
@@ -160,9 +172,7 @@ class Certificates(SecurityCase):
         for broker in cluster:
             certificate, key = clients.issue(broker.host, broker.host)
             broker.reload(client_tls="allowed", client_tls_cert=certificate, client_tls_key=key,
-                          client_tls_ca=peers.file)
-        self.expect_finding("^shared_certificate_authority")
-        cluster.reload(client_tls_ca=clients.file)
+                          client_tls_ca=clients.file)
         self.expect_no_finding()
 
         self.expect_alert("WalrusCertificateEnds")

@@ -235,6 +235,8 @@ void enable_security(BrokerSettings& settings) {
     settings.config.allow_everyone_if_no_acl_found = true;
     settings.config.client_login = node::ClientUse::kAllowed;
     settings.config.imported.users.emplace();
+    // The simulated network has no connections to authenticate.
+    settings.config.imported.peer_rule = node::KafkaPeerRule::kAnyClient;
 }
 
 std::unique_ptr<Workload> start_client_administration(BrokerCluster& cluster) {

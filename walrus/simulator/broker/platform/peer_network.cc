@@ -51,6 +51,7 @@ public:
     const std::string& address() const override { return address_; }
     void set_former_clusters(std::vector<std::uint64_t> /*clusters*/) override {}
     Status renew_tls() override { return {}; }
+    void set_secret_policy(net::SecretPolicy /*policy*/) override {}
     std::int64_t tls_expires_s() const override { return 0; }
     std::vector<net::LoopPeers*> loop_peers() const override { return {}; }
     net::PeerStats stats() const override { return {}; }

@@ -21,10 +21,12 @@ class Authority:
         subprocess.run(["openssl", *arguments], cwd=self.directory, check=True,
                        capture_output=True)
 
-    def issue(self, name: str, address: str = "127.0.0.1", days: int = 2) -> tuple[Path, Path]:
+    def issue(self, name: str, address: str = "127.0.0.1", days: int = 2,
+              usage: str = "") -> tuple[Path, Path]:
         """A certificate of this machine and its key."""
         self.openssl("req", "-new", *KEY, "-subj", f"/CN={name}", "-addext",
-                     f"subjectAltName=IP:{address}", "-keyout", f"{name}.key", "-out", "csr")
+                     f"subjectAltName=IP:{address}", "-keyout", f"{name}.key", "-out", "csr",
+                     *(("-addext", f"extendedKeyUsage={usage}") if usage else ()))
         self.openssl("x509", "-req", "-in", "csr", "-CA", "ca.pem", "-CAkey", "ca.key",
                      "-CAcreateserial", "-copy_extensions", "copy", "-days", str(days),
                      "-out", f"{name}.pem")

@@ -19,6 +19,7 @@ import signal
 import sys
 import unittest
 import uuid
+from pathlib import Path
 
 from lib.catching_up import await_readable
 from lib.kafka_wire import Wire
@@ -30,6 +31,8 @@ SMALL = ("--ring-size-bytes=4194304", "--log-file-bytes=8388608")
 # A busy host can starve a broker for longer than the default session timeout.  The broker would
 # then lose its partitions and close its clients' connections.  A kill is still detected at once.
 TOLERATE_PAUSES = "--broker-session-timeout-ms=10000"
+SECRET_FILE = Path(__file__).resolve().with_name("cluster-secret")
+CLUSTER_SECRET = f"--cluster-secret-file={SECRET_FILE}"
 
 
 def await_voters(controller: Walrusd, count: int, timeout_s: float = 3) -> None:
@@ -68,7 +71,8 @@ class Served(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls) -> None:
-        cls.servers = start_cluster(os.environ["WALRUSD"], cls.nodes, TOLERATE_PAUSES, *cls.flags)
+        cls.servers = start_cluster(os.environ["WALRUSD"], cls.nodes, TOLERATE_PAUSES,
+                                    CLUSTER_SECRET, *cls.flags)
 
     def run(self, result: unittest.TestResult | None = None) -> unittest.TestResult | None:
         """Runs the test, and prints the brokers' last warnings if it is the first one to fail."""

@@ -7,7 +7,7 @@ MAGIC = 0x7270_7375_726C_6177
 VERSION = 6
 HELLO, WELCOME, REFUSAL, MESSAGE, PING, PONG, QUESTION, ANSWER = range(1, 9)
 # Reasons of a refusal.
-OTHER_VERSION, OTHER_CLUSTER = 1, 2
+OTHER_VERSION, OTHER_CLUSTER, UNAUTHENTICATED = 1, 2, 9
 # Kinds of an answer to who wants to join (walrus/cluster/member/joining/join_message.h).
 MAKE_DISK = 3
 
@@ -54,3 +54,11 @@ def ask(port: int, sent: bytes, patience_s: float) -> tuple[int, bytes] | None:
         connection.sendall(sent)
         with connection.makefile("rb") as stream:
             return receive(stream)
+
+
+def demands_secret(port: int, claimed_id: int, patience_s: float) -> bool:
+    """Returns whether a broker's greeting and a request to join are both rejected for no secret."""
+    hello = frame(HELLO, preamble() + struct.pack("<QQQQH", 1, claimed_id, 1, 1, 0))
+    rejection = (REFUSAL, struct.pack("<BIQQ", UNAUTHENTICATED, VERSION, 0, 0))
+    return all(ask(port, sent, patience_s) == rejection
+               for sent in (hello, frame(QUESTION, preamble() + b"join")))

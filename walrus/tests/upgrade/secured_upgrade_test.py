@@ -1,0 +1,62 @@
+"""A secured cluster of the previous release gets a cluster secret during its rolling upgrade.
+
+WALRUSD_PREVIOUS names the previous release's walrusd (scripts/build_release.sh builds it).
+"""
+
+import os
+import sys
+import unittest
+
+from lib import peer_bytes
+from lib.one_and_three import CLUSTER_SECRET, SMALL, TOLERATE_PAUSES, await_voters
+from lib.ports import free_port
+from lib.text_client import ask_text
+from lib.waiting import PATIENCE_S, until
+from lib.walrusd_process import Walrusd
+from rolling_upgrade_test import PREVIOUS, SKIPPED, cli, read_all
+
+
+class SecuredUpgrade(unittest.TestCase):
+    def setUp(self):
+        self.ports = {node: free_port() for node in (1, 2, 3)}
+        self.servers = {}
+        for node, port in self.ports.items():
+            self.servers[node] = Walrusd(
+                PREVIOUS, f"--node-id={node}", f"--raft-port={port}", *SMALL, TOLERATE_PAUSES,
+                "--bootstrap" if node == 1 else f"--join=127.0.0.1:{self.ports[1]}",
+                "--super-users=User:ANONYMOUS", "--loops=2")
+            self.addCleanup(self.servers[node].close)
+        await_voters(self.servers[1], 3, PATIENCE_S)
+        self.flags = {node: server.flags for node, server in self.servers.items()}
+        self.assertEqual(ask_text(self.servers[1].client, "REGISTER t"), "OK")
+        self.written = []
+
+    def restart(self, node, program, *flags):
+        server = self.servers[node]
+        cli(server, f"--timeout={PATIENCE_S}s", "cluster", "may-stop", str(node), "--wait")
+        self.assertEqual(server.end(), 0)
+        server.program, server.flags = program, (*self.flags[node], *flags)
+        server.start()
+        for each in self.servers.values():
+            self.written.append(str(len(self.written)).encode())
+            until("a write", lambda: ask_text(each.client, f"PUT t {len(self.written) - 1}") == "OK")
+
+    def test_brokers_are_upgraded_and_rolled_back_one_at_a_time(self):
+        current = os.environ["WALRUSD"]
+        self.restart(3, current, CLUSTER_SECRET)
+        self.restart(2, current, CLUSTER_SECRET)
+        self.restart(3, PREVIOUS)
+        self.restart(1, current, CLUSTER_SECRET)
+        self.restart(3, current, CLUSTER_SECRET)
+        for node, server in self.servers.items():
+            server.wait_for_log("all peers must prove the cluster secret")
+            self.assertTrue(peer_bytes.demands_secret(self.ports[node], node % 3 + 1, PATIENCE_S))
+        self.restart(2, current, CLUSTER_SECRET)
+        self.assertEqual(read_all(self.servers[1].kafka, "t", 1), self.written)
+
+
+if __name__ == "__main__":
+    if not PREVIOUS:
+        print("skipped: WALRUSD_PREVIOUS is not set; scripts/check.sh --only upgrade sets it")
+        sys.exit(SKIPPED)
+    unittest.main(verbosity=2)
