@@ -15,15 +15,27 @@ x-node: &node
   ulimits: {nofile: 1048576}
   stop_grace_period: 1m
   restart: unless-stopped
+  depends_on: {cluster-secret: {condition: service_completed_successfully}}
 
 x-environment: &environment
   WALRUS_ADMIN_HOST: 0.0.0.0
   WALRUS_CLIENT_HOST: 0.0.0.0
+  WALRUS_CLUSTER_SECRET_FILE: /etc/walrus/cluster/secret
   WALRUS_KAFKA_HOST: 0.0.0.0
   WALRUS_KAFKA_ADVERTISE_HOST: 127.0.0.1
   WALRUS_RAFT_HOST: 0.0.0.0
 
 services:
+  # It creates the secret with which the brokers authenticate each other, and then exits.
+  cluster-secret:
+    <<: *node
+    entrypoint: [sh, -c]
+    command: ["umask 077; test -s secret || head -c 32 /dev/urandom | base64 >secret"]
+    working_dir: /var/lib/walrus
+    restart: "no"
+    depends_on: {}
+    volumes: ["secret:/var/lib/walrus"]
+
   walrus-1:
     <<: *node
     hostname: walrus-1
@@ -33,7 +45,7 @@ services:
       WALRUS_KAFKA_LISTENERS: services=PLAINTEXT://0.0.0.0:19092=walrus-1:19092
       WALRUS_RAFT_ADVERTISE_HOST: walrus-1
     ports: ["127.0.0.1:9092:9092", "127.0.0.1:9190:9090"]
-    volumes: ["data-1:/var/lib/walrus"]
+    volumes: ["data-1:/var/lib/walrus", "secret:/etc/walrus/cluster:ro"]
 
   walrus-2:
     <<: *node
@@ -44,7 +56,7 @@ services:
       WALRUS_KAFKA_LISTENERS: services=PLAINTEXT://0.0.0.0:19092=walrus-2:19092
       WALRUS_RAFT_ADVERTISE_HOST: walrus-2
     ports: ["127.0.0.1:9093:9093", "127.0.0.1:9191:9090"]
-    volumes: ["data-2:/var/lib/walrus"]
+    volumes: ["data-2:/var/lib/walrus", "secret:/etc/walrus/cluster:ro"]
 
   walrus-3:
     <<: *node
@@ -55,9 +67,10 @@ services:
       WALRUS_KAFKA_LISTENERS: services=PLAINTEXT://0.0.0.0:19092=walrus-3:19092
       WALRUS_RAFT_ADVERTISE_HOST: walrus-3
     ports: ["127.0.0.1:9094:9094", "127.0.0.1:9192:9090"]
-    volumes: ["data-3:/var/lib/walrus"]
+    volumes: ["data-3:/var/lib/walrus", "secret:/etc/walrus/cluster:ro"]
 
 volumes:
   data-1: {}
   data-2: {}
   data-3: {}
+  secret: {}

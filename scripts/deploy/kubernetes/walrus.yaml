@@ -126,26 +126,29 @@ spec:
             - name: WALRUS_RACK
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
             - {name: WALRUS_ADMIN_ALLOWED_HOSTS, value: "walrus,*.walrus,*.svc,*.cluster.local"}
-            - {name: WALRUS_ADMIN_HOST, value: "0.0.0.0"}
-            - {name: WALRUS_CLIENT_HOST, value: "0.0.0.0"}
+            - {name: WALRUS_ADMIN_HOST, value: "::"}
+            - {name: WALRUS_CLIENT_HOST, value: "::"}
             - {name: WALRUS_KAFKA_ADVERTISE_HOST, value: "$(POD_NAME).walrus.$(POD_NAMESPACE).svc"}
-            - {name: WALRUS_KAFKA_HOST, value: "0.0.0.0"}
+            - {name: WALRUS_KAFKA_HOST, value: "::"}
             - {name: WALRUS_RAFT_ADVERTISE_HOST, value: "$(POD_NAME).walrus"}
-            - {name: WALRUS_RAFT_HOST, value: "0.0.0.0"}
+            - {name: WALRUS_RAFT_HOST, value: "::"}
           ports:
             - {name: kafka, containerPort: 9092}
             - {name: text, containerPort: 8080}
             - {name: admin, containerPort: 9090}
             - {name: peers, containerPort: 6000}
-          # Recovery can take long, and the broker must not be restarted during it.
+          # Recovery can take long, and the broker must not be restarted during it.  A failed probe
+          # also runs `preStop`, which a hung broker would hold up without the short grace periods.
           startupProbe:
             httpGet: {path: /livez, port: admin}
             periodSeconds: 5
             failureThreshold: 720
+            terminationGracePeriodSeconds: 10
           livenessProbe:
             httpGet: {path: /livez, port: admin}
             timeoutSeconds: 10
             failureThreshold: 6
+            terminationGracePeriodSeconds: 10
           readinessProbe:
             httpGet: {path: /readyz, port: admin}
             periodSeconds: 5

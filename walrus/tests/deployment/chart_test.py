@@ -4,6 +4,7 @@
 """
 
 import copy
+import base64
 import json
 import os
 import shutil
@@ -63,9 +64,18 @@ class Chart(unittest.TestCase):
         self.assertEqual(five["Certificate"], three["Certificate"])
         self.assertIn(f"*.{INSIDE}", five["Certificate"]["spec"]["dnsNames"])
 
+    def test_any_security_gives_the_brokers_a_cluster_secret(self):
+        self.assertNotIn("Secret", render())
+        for value in ("auth.usersSecret=users", "settings.super_users={User:a,User:b}"):
+            objects = render("--set", value)
+            self.assertIn(objects["Secret"]["metadata"]["name"], str(objects["StatefulSet"]))
+        self.assertIn("--super-users=User:a;User:b", str(objects["StatefulSet"]))
+        self.assertNotIn("Secret", render("--set", "auth.usersSecret=u,auth.clusterSecret=own"))
+
     def test_wrong_or_unsafe_values_are_rejected(self):
         for value, message in (("replicas=5", "replicas"), ("brokers=1", "lower seeds"),
                                ("settings.node_id=1", "node_id"),
+                               ("networkPolicy.clients=null", "must name the pods"),
                                ("tls.client.clientAuth=required", "require tls.client"),
                                ("external.domain=a.test", "requires a certificate")):
             self.assertRaisesRegex(AssertionError, f"(?s)Error.*{message}", render, "--set", value)
@@ -116,6 +126,8 @@ class Operation(unittest.TestCase):
                                for use in ("peer", "client", "external")} for age in ("old", "new"))
         self.publish_certificates(self.old, [self.old])
         pods.publish(self.root / "walrus-acls", objects["ConfigMap"]["data"])
+        pods.publish(self.root / "walrus-cluster",
+                     {"secret": base64.b64decode(objects["Secret"]["data"]["secret"]).decode()})
         pods.publish(self.root / "admin", {"token": "a-token-for-the-admin-listener"})
         pods.publish(self.root / "users", {"users": "".join(
             output_of(os.environ["WALRUS_CLI"], "users", "line", name, input="secret\n")

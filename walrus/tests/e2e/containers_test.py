@@ -24,6 +24,7 @@ from lib.walrusd_process import assert_no_sanitizer_report
 
 DEPLOY = Path(__file__).resolve().parents[3] / "scripts" / "deploy"
 MEMBER = DEPLOY / "container" / "walrus-member"
+SECRET_VOLUME = tempfile.TemporaryDirectory()
 
 
 def refuse_io_uring() -> None:
@@ -181,7 +182,11 @@ def from_released_manifest() -> list[tuple[str, list[str], dict[str, str]]]:
 
 def from_compose() -> list[tuple[str, list[str], dict[str, str]]]:
     file = yaml.safe_load((DEPLOY / "container" / "compose-cluster.yaml").read_text())
-    return [(name, ["walrusd", *service["command"]], service["environment"])
+    setup = file["services"].pop("cluster-secret")
+    subprocess.run([*setup["entrypoint"], *setup["command"]], cwd=SECRET_VOLUME.name, check=True)
+    return [(name, ["walrusd", *service["command"]],
+             {key: str(value).replace("/etc/walrus/cluster", SECRET_VOLUME.name)
+              for key, value in service["environment"].items()})
             for name, service in file["services"].items()]
 
 

@@ -33,7 +33,7 @@ serviceAccountName: ""
 # Each certificate comes from a Secret with the keys tls.crt, tls.key and ca.crt, or from a
 # cert-manager issuer such as {name: my-ca, kind: ClusterIssuer}.  Renewals need no restart.
 tls:
-  # Between brokers.  Set it at the installation, with a CA that is used for nothing else.
+  # Between brokers.  Set it at the installation.
   peer: {secretName: "", issuerRef: {}}
   # For clients and the admin API.  The certificate must cover RELEASE-kafka.NAMESPACE.svc and
   # *.RELEASE.NAMESPACE.svc.  clientAuth is none, asked or required.
@@ -46,6 +46,10 @@ auth:
   usersSecret: ""
   # A Secret whose key `token` has the admin token.
   adminTokenSecret: ""
+  # A Secret whose key `secret` has the cluster secret, with which brokers authenticate each other.
+  # Without it, a secured release generates one.  Set it if you deploy with `helm template` or
+  # Argo CD, which would generate another secret each time.
+  clusterSecret: ""
   # Lines of the ACL file, such as "super admin".  Any line turns authorization on.
   acls: []
   oauth: {issuer: "", audience: "", principalPrefix: ""}
@@ -54,7 +58,7 @@ objectStore:
   url: ""  # Such as s3://bucket/prefix.
   endpoint: ""
   region: ""
-  # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+  # A Secret with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and optionally AWS_SESSION_TOKEN.
   credentialsSecret: ""
 
 # Gives each broker a Service, and advertises POD.DOMAIN:PORT.  It requires TLS and authentication.

@@ -11,6 +11,22 @@ users: {{ quote . }}
 {{- with .Values.auth.adminTokenSecret }}
 admin: {{ quote . }}
 {{- end }}
+{{- with .Values.objectStore.credentialsSecret }}
+aws: {{ quote . }}
+{{- end }}
+{{- if or .Values.auth.clusterSecret (include "walrus.secured" .) }}
+cluster: {{ .Values.auth.clusterSecret | default (print .Release.Name "-cluster") | quote }}
+{{- end }}
+{{- end }}
+
+{{/* Returns a text that is not empty if any authentication or authorization is on. */}}
+{{- define "walrus.secured" -}}
+{{- with .Values }}
+{{- if or .auth.usersSecret .auth.adminTokenSecret .auth.acls .auth.oauth.issuer .external.domain (ne .tls.client.clientAuth "none") }}yes{{ end }}
+{{- range $name, $_ := .settings }}
+{{- if regexMatch "^(client_(authentication|login|rules|tls_ca)|acl_file|super_users|allow_everyone|admin_token_file|listener_security)" (replace "-" "_" $name) }}yes{{ end }}
+{{- end }}
+{{- end }}
 {{- end }}
 
 {{/* Rejects values that would have no effect, or would leave the cluster unusable or open. */}}
@@ -49,11 +65,11 @@ admin: {{ quote . }}
 {{- $secrets := include "walrus.secrets" . | fromYaml }}
 {{- $name := .Release.Name }}
 admin_allowed_hosts: "{{ $name }},*.{{ $name }},*.svc,*.cluster.local"
-admin_host: 0.0.0.0
-client_host: 0.0.0.0
-kafka_host: 0.0.0.0
+admin_host: "::"
+client_host: "::"
+kafka_host: "::"
 kafka_advertise_host: $(POD_NAME).{{ $name }}.$(POD_NAMESPACE).svc
-raft_host: 0.0.0.0
+raft_host: "::"
 raft_advertise_host: $(POD_NAME).{{ $name }}
 {{- with .Values }}
 {{- if $secrets.peer }}
@@ -74,6 +90,7 @@ client_tls_ca: /etc/walrus/client/ca.crt
 {{- $sasl := or .auth.usersSecret .auth.oauth.issuer }}
 client_authentication: {{ if $sasl }}required{{ end }}
 users_file: {{ if $secrets.users }}/etc/walrus/users/users{{ end }}
+cluster_secret_file: {{ if $secrets.cluster }}/etc/walrus/cluster/secret{{ end }}
 admin_token_file: {{ if $secrets.admin }}/etc/walrus/admin/token{{ end }}
 acl_file: {{ if .auth.acls }}/etc/walrus/acls/acls{{ end }}
 sasl_oauthbearer_expected_issuer: {{ quote .auth.oauth.issuer }}
@@ -84,7 +101,7 @@ object_store_endpoint: {{ quote .objectStore.endpoint }}
 object_store_region: {{ quote .objectStore.region }}
 {{- if .external.domain }}
 {{- $files := $secrets.external | empty | ternary "/etc/walrus/client" "/etc/walrus/external" }}
-kafka_listeners: external={{ if $sasl }}SASL_{{ end }}SSL://0.0.0.0:9094=$(POD_NAME).{{ .external.domain }}:{{ .external.port }}
+kafka_listeners: external={{ if $sasl }}SASL_{{ end }}SSL://[::]:9094=$(POD_NAME).{{ .external.domain }}:{{ .external.port }}
 listener_security: >-
   external.tls_cert={{ $files }}/tls.crt, external.tls_key={{ $files }}/tls.key,
   {{- if ne .tls.external.clientAuth "none" }} external.tls_ca={{ $files }}/ca.crt,{{ end }}
@@ -100,7 +117,7 @@ listener_security: >-
 {{- include "walrus.flags" (dict "start" (print $.start $key (kindIs "map" $item | ternary "." "=")) "value" $item) }}
 {{- end }}
 {{- else if kindIs "slice" .value }}
-- {{ print .start (join "," .value) | quote }}
+- {{ print .start (join (eq .start "--super-users=" | ternary ";" ",") .value) | quote }}
 {{- else if not (kindIs "invalid" .value) }}
 - {{ print .start (kindIs "string" .value | ternary .value (toJson .value)) | quote }}
 {{- end }}

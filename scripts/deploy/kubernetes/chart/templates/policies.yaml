@@ -21,7 +21,7 @@ spec:
   policyTypes: [Ingress]
   ingress:
     - from:
-        {{- toYaml .Values.networkPolicy.clients | nindent 8 }}
+        {{- required "networkPolicy.clients must name the pods that may connect" .Values.networkPolicy.clients | toYaml | nindent 8 }}
       ports: [{port: 9092}]
     {{- if .Values.external.domain }}
     - ports: [{port: 9094}]

@@ -10,6 +10,17 @@ metadata:
 data:
   acls: {{ print (join "\n" .) "\n" | toJson }}
 {{- end }}
+{{- if and $secrets.cluster (not .Values.auth.clusterSecret) }}
+{{- $stored := lookup "v1" "Secret" .Release.Namespace $secrets.cluster }}
+---
+apiVersion: v1
+kind: Secret
+metadata:
+  name: {{ $secrets.cluster }}
+  labels: {app: {{ $name }}}
+data:
+  secret: {{ dig "data" "secret" (randAlphaNum 48 | b64enc) $stored | quote }}
+{{- end }}
 {{- range $use, $tls := .Values.tls }}
 {{- if $tls.issuerRef }}
 ---

@@ -64,9 +64,6 @@ spec:
           command: [walrusd]
           args:
             {{- include "walrus.args" . | nindent 12 }}
-          {{- with .Values.objectStore.credentialsSecret }}
-          envFrom: [{secretRef: {name: {{ quote . }}}}]
-          {{- end }}
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -78,6 +75,11 @@ spec:
             # The value is empty unless Kubernetes copies the node's topology labels to its pods.
             - name: WALRUS_RACK
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['{{ .Values.zones.topologyKey }}']"}}
+            {{- if $secrets.aws }}
+            - {name: AWS_ACCESS_KEY_ID_FILE, value: /etc/walrus/aws/AWS_ACCESS_KEY_ID}
+            - {name: AWS_SECRET_ACCESS_KEY_FILE, value: /etc/walrus/aws/AWS_SECRET_ACCESS_KEY}
+            - {name: AWS_SESSION_TOKEN_FILE, value: /etc/walrus/aws/AWS_SESSION_TOKEN}
+            {{- end }}
             {{- range $name, $value := include "walrus.settings" . | fromYaml }}
             {{- if $value }}
             - {name: WALRUS_{{ upper $name }}, value: {{ quote $value }}}
@@ -88,15 +90,18 @@ spec:
             - {name: text, containerPort: 8080}
             - {name: admin, containerPort: 9090}
             - {name: peers, containerPort: 6000}
-          # Recovery can take long, and the broker must not be restarted during it.
+          # Recovery can take long, and the broker must not be restarted during it.  A failed probe
+          # also runs `preStop`, which a hung broker would hold up without the short grace periods.
           startupProbe:
             httpGet: {path: /livez, port: admin}
             periodSeconds: 5
             failureThreshold: 720
+            terminationGracePeriodSeconds: 10
           livenessProbe:
             httpGet: {path: /livez, port: admin}
             timeoutSeconds: 10
             failureThreshold: 6
+            terminationGracePeriodSeconds: 10
           readinessProbe:
             httpGet: {path: /readyz, port: admin}
             periodSeconds: 5
