@@ -179,8 +179,14 @@ CommandResult apply_body(ClusterData& data, Index index, const SealAndOpen& comm
     check = check_next(data, target.topic->config, command.next);
     if (check != Outcome::kApplied) return target.reject(check);
 
+    // The leader may remember an acknowledgement from before the replica lost its records.
+    std::vector<ReplicaId> holders = command.holders;
+    for (ReplicaId& holder : holders)
+        if (segment.failed_replicas != 0 && command.content.length > 0 &&
+            segment.has_replica(holder.node) && !segment.has_complete_replica(holder.node))
+            holder.disk = kNoDisk;
     seal(segment, command.content, command.next.wall_ms, index);
-    segment.replicas = command.holders;
+    segment.replicas = std::move(holders);
     keep_what_follows(data, *target.topic, index);
     open_next(data, *target.topic, command.next, index, target.result);
     return target.result;

@@ -74,6 +74,12 @@ TEST_F(CompletenessTest, AnUnsealedSegmentOnlyMarksItsReplicaUntilTheSeal) {
     EXPECT_EQ(segment(kOpen).failed_replicas, 0);
 }
 
+TEST_F(CompletenessTest, AFailedReplicaStaysIncompleteIfTheLeaderNamesItAsAHolder) {
+    ASSERT_EQ(run(incomplete(kOpen, 3)), Outcome::kApplied);
+    ASSERT_EQ(seal(kOpen, TestState::all_three()), Outcome::kApplied);
+    EXPECT_EQ(segment(kOpen).replicas, (std::vector{copy_on(1), copy_on(2), {3, kNoDisk}}));
+}
+
 TEST_F(CompletenessTest, AReportThatChangesNothingIsRejected) {
     for (const SegmentNumber number : {kSealed, kOpen}) {
         EXPECT_EQ(run(complete(number, 2)), Outcome::kInvalid);
