@@ -184,21 +184,27 @@ private:
         for (const auto& [id, cause] : sick_)
             if (id != node_) reasons.push_back(fmt::format("broker {} is sick: {}", id, cause));
         // A sick broker is marked down only while a majority works without it.
-        if (is_down_ && sick_.contains(node_)) reasons.clear();
+        if (is_down_ && sick_.contains(node_)) reasons = check_->replica_reasons();
         if (is_lost_)
             reasons = {
                 "cannot check because no controller is known: fewer than a majority of the brokers "
                 "are up and reachable"};
-        if (is_fenced_ && node_ == member_.identity().node)
+        std::vector<std::string> notes = check_->notes();
+        if (is_fenced_ && node_ == member_.identity().node) {
             reasons.clear();  // The cluster already runs without this broker.
-        else if (is_fenced_)
+            notes.emplace_back(
+                "this broker is marked down, so it cannot check whether partitions need its "
+                "replicas; "
+                "keep its disks unless another broker also allows the stop");
+        } else if (is_fenced_) {
             reasons.emplace_back(
                 "cannot check on a broker that is marked down; ask another broker");
+        }
         *may_stop_ = reasons.empty();
         return json_document({{"node_id", node_},
                               {"may_stop", reasons.empty()},
                               {"reasons", reasons},
-                              {"notes", check_->notes()}});
+                              {"notes", notes}});
     }
 
     Result<std::string> verdict_ = std::string();

@@ -97,12 +97,16 @@ std::vector<std::string> StopCheck::reasons() const {
             fmt::format("only {} of the {} metadata voters would remain, but a quorum needs {}; "
                         "wait until the other brokers are up and have caught up",
                         other_voters_serving_, voters_, majority));
-    if (waiting_.count > 0)
-        reasons.push_back(
-            fmt::format("{} partitions would become unavailable, because their other replicas are "
-                        "down or have not caught up: {}",
-                        waiting_.count, waiting_.names));
+    for (std::string& reason : replica_reasons()) reasons.push_back(std::move(reason));
     return reasons;
+}
+
+std::vector<std::string> StopCheck::replica_reasons() const {
+    if (waiting_.count == 0) return {};
+    return {
+        fmt::format("{} partitions would become unavailable, because their other replicas are "
+                    "down or have not caught up: {}",
+                    waiting_.count, waiting_.names)};
 }
 
 std::vector<std::string> StopCheck::notes() const {

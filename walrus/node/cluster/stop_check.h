@@ -33,6 +33,8 @@ public:
     // Why not now, and what will wait in any case; without these: it may be stopped, unnoticed.
     std::vector<std::string> reasons() const;
     std::vector<std::string> notes() const;
+    // Returns only the reason that partitions need this broker's replicas, if they do.
+    std::vector<std::string> replica_reasons() const;
 
 private:
     struct Topics {

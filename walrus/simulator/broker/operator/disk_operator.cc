@@ -9,11 +9,13 @@ namespace {
 
 constexpr std::uint64_t kDiskOperatorPollMs = 20;
 
-// A note says that may-stop accepts an outage, because no waiting could prevent it.
+// A note says that may-stop accepts an outage, because no waiting could prevent it, or that it
+// could not check the replicas.
 bool allows_losing_a_disk(const std::string& page) {
     const nlohmann::json verdict = nlohmann::json::parse(page);
-    return verdict.at("may_stop") &&
-           verdict.at("notes").dump().find("unavailable until") == std::string::npos;
+    const std::string notes = verdict.at("notes").dump();
+    return verdict.at("may_stop") && notes.find("unavailable until") == std::string::npos &&
+           notes.find("keep its disks") == std::string::npos;
 }
 
 }  // namespace
