@@ -361,11 +361,17 @@ Result<TopicDescription> ClusterBroker::describe(std::string_view name) const {
     TopicDescription description;
     description.spec.name = found->first;
     description.spec.partitions = static_cast<std::uint32_t>(partitions.count);
-    description.spec.replication_factor = first->config.replication_factor;
-    description.spec.has_target_factor = cluster::target_factor(first->config) != 0;
     description.spec.configs = core_.configs.describe(first->config);
-    for (std::size_t i = 0; i < partitions.count; ++i)
+    for (std::size_t i = 0; i < partitions.count; ++i) {
         description.partitions.push_back(partitions.by_index[i]->describe());
+        // After a reassignment, the factors can differ.  A copy of the topic needs the highest.
+        const cluster::Topic* const each = core_.topic(partitions.by_index[i]->place().topic);
+        if (each == nullptr ||
+            each->config.replication_factor <= description.spec.replication_factor)
+            continue;
+        description.spec.replication_factor = each->config.replication_factor;
+        description.spec.has_target_factor = cluster::target_factor(each->config) != 0;
+    }
     return description;
 }
 

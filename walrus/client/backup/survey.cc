@@ -120,8 +120,8 @@ Result<std::vector<TopicDescription>> describe_all(KafkaNodes& nodes,
     return all;
 }
 
-// Raises the lengths of the replica lists to the configured factors, and records which topics have
-// an inherited factor.  Walrus reports that config only by name, and only for the first partition.
+// Replaces the lengths of the replica lists, which can differ from the configured factors, and
+// records which topics have an inherited factor.  Walrus reports that config only by name.
 Status read_replication_factors(KafkaNodes& nodes, std::vector<Topic>& topics) {
     const auto descriptions =
         describe_all(nodes, names_of(topics), std::vector{std::string(kReplicationFactorConfig)});
@@ -129,10 +129,8 @@ Status read_replication_factors(KafkaNodes& nodes, std::vector<Topic>& topics) {
     for (std::size_t i = 0; i < topics.size(); ++i) {
         const TopicDescription& description = (*descriptions)[i];
         if (!description.replication_factor) continue;
-        topics[i].replication_factor =
-            std::max(topics[i].replication_factor, *description.replication_factor);
-        if (description.has_default_factor &&
-            topics[i].replication_factor == *description.replication_factor)
+        topics[i].replication_factor = *description.replication_factor;
+        if (description.has_default_factor)
             topics[i].inherited_configs.emplace_back(
                 kReplicationFactorConfig, std::to_string(*description.replication_factor));
     }
