@@ -2,9 +2,7 @@
 
 #include <algorithm>
 #include <array>
-#include <chrono>
 #include <map>
-#include <thread>
 
 #include "walrus/client/kafka_admin_parts.h"
 
@@ -301,7 +299,7 @@ Result<std::vector<PartitionOffsets>> KafkaAdmin::offsets(const TopicInfo& topic
         for (int waited_ms = 0;
              code == RD_KAFKA_RESP_ERR_NOT_LEADER_FOR_PARTITION && waited_ms < parts_->timeout_ms();
              waited_ms += kRetryMs) {
-            std::this_thread::sleep_for(std::chrono::milliseconds(kRetryMs));
+            rd_kafka_poll(parts_->handle.get(), kRetryMs);
             code = query();
         }
         if (code != RD_KAFKA_RESP_ERR_NO_ERROR)

@@ -38,8 +38,9 @@ class SecuredUpgrade(unittest.TestCase):
         server.program, server.flags = program, (*self.flags[node], *flags)
         server.start()
         for each in self.servers.values():
-            self.written.append(str(len(self.written)).encode())
-            until("a write", lambda: ask_text(each.client, f"PUT t {len(self.written) - 1}") == "OK")
+            value = str(len(self.written))
+            until("a write", lambda: ask_text(each.client, f"PUT t {value}") == "OK")
+            self.written.append(value.encode())
 
     def test_brokers_are_upgraded_and_rolled_back_one_at_a_time(self):
         current = os.environ["WALRUSD"]
