@@ -64,7 +64,8 @@ class Producers:
             for wrong in (b"rubbish", good[:-1], good + b"\0", good + record(2, 0, b"c"),
                           record(0, 0, b"a") + record(2, 0, b"b"), b"\xff" * 40):
                 for codec in range(5):
-                    refused = client.produce(topic, seal(wrong, 2, START, START, codec=codec))[0]
+                    refused = client.produce(topic, seal(wrong, 2, START, START, codec=codec),
+                                             version=7)[0]
                     self.assertEqual(refused, INVALID_RECORD, (wrong, codec))
             self.assertEqual(client.produce(topic, seal(good, 2, START, START)), (NO_ERROR, 0))
             self.await_readable(topic)

@@ -303,7 +303,8 @@ class Released(unittest.TestCase):
             error, records = client.fetch(topic, offset)
             self.assertEqual(error, NO_ERROR)
             (size,) = struct.unpack_from(">i", records, 8)
-            self.assertEqual(client.produce(topic, records[:12 + size]), (NO_ERROR, offset))
+            self.assertEqual(client.produce(topic, records[:12 + size], version=7),
+                             (NO_ERROR, offset))
         self.assertEqual(consumer.get_watermark_offsets(place, PATIENCE_S), before)
         consumer.close()
 

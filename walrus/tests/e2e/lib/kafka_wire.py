@@ -127,9 +127,9 @@ class Wire:
         self.send(request(api, version, body))
         return self.receive()
 
-    def produce(self, topic: str | bytes, records: bytes) -> tuple[int, int]:
-        """The error code and the offset of Produce version 3."""
-        answer = self.ask(PRODUCE, 3, produce(topic, records))
+    def produce(self, topic: str | bytes, records: bytes, version: int = 3) -> tuple[int, int]:
+        """The error code and the offset of Produce, in a version from 3 to 7."""
+        answer = self.ask(PRODUCE, version, produce(topic, records))
         at = 4 + 2 + len(topic) + 4 + 4
         return struct.unpack_from(">hq", answer, at)
 
