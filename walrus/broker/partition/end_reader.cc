@@ -165,29 +165,17 @@ void EndReader::ask(const std::shared_ptr<Query>& query, const cluster::LeaderId
         self->core_.loop.cancel(query->timeout);
         query->finish();
     };
-    const cluster::ClusterVersion version = core_.state().cluster_version();
-    if (version >= cluster::kClusterVersion9 || leader.node == core_.self()) {
-        const PartitionEndsCall call{leader.boot, std::move(segments)};
-        return core_.member->call(
-            leader.node, encode_call(call), core_.options.call_timeout_ms,
-            [query, on_end](const Result<std::string>& bytes) {
-                const auto answer = bytes ? decode_partition_ends_answer(*bytes) : bytes.error();
-                if (!answer) return on_end(false);
-                for (const auto& [id, end] : answer->ends)
-                    query->add(id, end.high_watermark, end.size_bytes);
-                on_end(true);
-            });
-    }
-    if (version < cluster::kClusterVersion5) return on_end(false);
-    HighWatermarksCall call;
-    call.partitions.reserve(segments.size());
-    for (const cluster::SegmentKey& key : segments) call.partitions.push_back(key.topic);
+    // An older release can report an end before its last acknowledged record.
+    if (leader.node != core_.self() && core_.state().cluster_version() < cluster::kClusterVersion9)
+        return on_end(false);
+    const PartitionEndsCall call{leader.boot, std::move(segments)};
     core_.member->call(leader.node, encode_call(call), core_.options.call_timeout_ms,
                        [query, on_end](const Result<std::string>& bytes) {
                            const auto answer =
-                               bytes ? decode_high_watermarks_answer(*bytes) : bytes.error();
+                               bytes ? decode_partition_ends_answer(*bytes) : bytes.error();
                            if (!answer) return on_end(false);
-                           for (const auto& [id, end] : answer->offsets) query->add(id, end, {});
+                           for (const auto& [id, end] : answer->ends)
+                               query->add(id, end.high_watermark, end.size_bytes);
                            on_end(true);
                        });
 }
