@@ -41,6 +41,11 @@ void ClusterMember::Impl::register_after_audit() {
     raft_->read_barrier([this](const Status& status) {
         registering_ = status && running();
         if (!registering_) return;
+        // No later segment can be on a lost disk, so its replica must not count as lost.
+        if (state_.cluster_version() >= cluster::kClusterVersion9) {
+            placement_->start_recording();
+            placement_->leave_offline_stores(state_);
+        }
         shards_->check_replicas_recorded([this](bool are_recorded) {
             registering_ = false;
             if (are_recorded && running()) propose_registration();
