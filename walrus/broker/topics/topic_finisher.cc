@@ -127,8 +127,11 @@ std::vector<cluster::CommandBody> TopicFinisher::next_slice(const cluster::Topic
         if (core_.member->controller() != core_.self()) return {};
         if (record->is_deleting || record->outdated_count > 0)
             return {cluster::ContinueTopic{first.id}};
-        cluster::FirstSegments segments = place(
-            first.config, record->growth, record->prepared_count, cluster::kTopicSlicePartitions);
+        // A slice with many replicas for each partition must still fit into a Raft entry.
+        const std::uint32_t count =
+            cluster::kTopicSlicePartitions * 3 / std::max(3U, first.config.replication_factor);
+        cluster::FirstSegments segments =
+            place(first.config, record->growth, record->prepared_count, count);
         if (segments.empty()) return {};
         return {cluster::ContinueTopic{first.id, std::move(segments)}};
     }
