@@ -1,5 +1,6 @@
 #include "walrus/node/log_output.h"
 
+#include <fcntl.h>
 #include <fmt/chrono.h>
 #include <fmt/format.h>
 
@@ -37,7 +38,10 @@ std::string format_log_line(LogFormat format, std::uint64_t wall_ms, std::uint32
 Result<LogSink> make_log_sink(const Config& config, Clock& clock) {
     std::shared_ptr<std::FILE> file(stderr, [](std::FILE*) {});
     if (!config.log_file.empty()) {
-        std::FILE* const opened = std::fopen(config.log_file.c_str(), "ae");
+        // The audit log names users and topics, so other users must not read a new file.
+        const int descriptor =
+            ::open(config.log_file.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0640);
+        std::FILE* const opened = descriptor < 0 ? nullptr : ::fdopen(descriptor, "a");
         if (opened == nullptr)
             return Error{Errc::kIo, fmt::format("cannot open log_file {}: {}", config.log_file,
                                                 std::strerror(errno))};

@@ -409,8 +409,8 @@ Status NodeServer::open_storage() {
 }
 
 void NodeServer::serve() {
-    guard_.on_stored_acls([this](bool exist) {
-        if (admin_ != nullptr) admin_->set_has_stored_acls(exist);
+    guard_.on_stored_security([this](bool exist) {
+        if (admin_ != nullptr) admin_->set_has_stored_security(exist);
     });
     guard_.follow(*storage_->broker().notebook());
     expiry_.emplace(storage_->broker(), loop_, config_.retention_check_interval_ms);

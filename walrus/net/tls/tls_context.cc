@@ -237,6 +237,10 @@ Status TlsContext::check_chain(const TlsFiles& files) const {
                                 X509_verify_cert_error_string(verdict)));
 }
 
+std::string TlsContext::subject() const {
+    return rfc2253_name(*X509_get_subject_name(SSL_CTX_get0_certificate(context_.get())));
+}
+
 std::int64_t TlsContext::expires_s() const {
     std::tm end{};
     const X509* const own = first_expiring_certificate(context_.get());

@@ -57,6 +57,8 @@ public:
 
     ssl_ctx_st* get() const { return context_.get(); }
     TlsRole role() const { return role_; }
+    // Returns the subject of the certificate that is presented by default, which must exist.
+    std::string subject() const;
     // When the certificate that is shown ends, in seconds since 1970; 0: there is none.
     std::int64_t expires_s() const;
 

@@ -67,7 +67,7 @@ void Guard::publish() {
     view_.is_ready = knows_stored_;
     const bool has_acls = !view_.stored->acls.all().empty();
     if (file_rules_ == nullptr) view_.file = has_acls ? std::make_shared<FileAcls>() : nullptr;
-    if (report_acls_) report_acls_(has_acls);
+    if (report_security_) report_security_(has_acls || !view_.stored->users.empty());
     view_.has_quotas = !view_.stored->quotas.empty();
     const std::scoped_lock lock(shared_->mutex);
     shared_->view = view_;

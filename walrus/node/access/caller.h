@@ -66,9 +66,9 @@ public:
 
     // Reads the stored users, ACLs and quotas from `notebook`, which must outlive all later calls.
     void follow(broker::Notebook& notebook);
-    // Makes the Guard report after each change whether the cluster stores any ACL.
-    void on_stored_acls(std::function<void(bool exist)> report) {
-        report_acls_ = std::move(report);
+    // Makes the Guard report after each change whether the cluster stores any user or ACL.
+    void on_stored_security(std::function<void(bool exist)> report) {
+        report_security_ = std::move(report);
     }
     // Returns why the broker must serve no client, if the cluster stores ACLs and authorization is
     // off here.  Until its connections are closed, they are subject to those ACLs.
@@ -133,7 +133,7 @@ private:
     std::uint64_t edition_ = 0;  // It is 0 until the first load is complete.
     net::TimerId load_timer_ = 0;
     bool knows_stored_ = true;
-    std::function<void(bool)> report_acls_;
+    std::function<void(bool)> report_security_;
     std::shared_ptr<const Rules> file_rules_;
     std::set<std::string> file_users_;
 };

@@ -18,11 +18,11 @@ struct AdminAccess {
     bool has_rules = false;
     // A certificate that maps to no principal proves nothing.  Null maps every certificate.
     std::shared_ptr<const PrincipalMapper> mapper = {};
-    bool has_stored_acls = false;
+    bool has_stored_security = false;
 
     // Returns true if every request except a health check needs credentials, also from loopback.
     bool is_secured() const {
-        return knows_clients || has_rules || has_stored_acls || !token.empty();
+        return knows_clients || has_rules || has_stored_security || !token.empty();
     }
 };
 

@@ -41,15 +41,15 @@ void reject(AdminGate::Verdict& verdict, int status, std::string error) {
 
 void AdminGate::set_access(AdminAccess access, AllowedHosts hosts) {
     const std::scoped_lock lock(mutex_);
-    access.has_stored_acls = access_.has_stored_acls;
+    access.has_stored_security = access_.has_stored_security;
     access_ = std::move(access);
     allowed_hosts_ = std::move(hosts);
     write_host_token();
 }
 
-void AdminGate::set_has_stored_acls(bool has) {
+void AdminGate::set_has_stored_security(bool has) {
     const std::scoped_lock lock(mutex_);
-    if (std::exchange(access_.has_stored_acls, has) != has) write_host_token();
+    if (std::exchange(access_.has_stored_security, has) != has) write_host_token();
 }
 
 void AdminGate::offer_host_token(std::string path, std::string ip_address, std::uint16_t port) {

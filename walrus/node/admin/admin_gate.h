@@ -25,7 +25,7 @@ public:
     };
 
     void set_access(AdminAccess access, AllowedHosts hosts);
-    void set_has_stored_acls(bool has);
+    void set_has_stored_security(bool has);
     // Makes the gate keep a host token in `path` once the broker has any security.  The other
     // arguments are the address of the listener.
     void offer_host_token(std::string path, std::string ip_address, std::uint16_t port);

@@ -99,7 +99,7 @@ public:
     const HttpRouter& router() const { return router_; }
     Status bind(const std::string& host, std::uint16_t port);
     std::uint16_t port() const override { return port_; }
-    void set_has_stored_acls(bool has) override { gate_.set_has_stored_acls(has); }
+    void set_has_stored_security(bool has) override { gate_.set_has_stored_security(has); }
     void set_access(AdminAccess access, AllowedHosts hosts) override {
         http_.set_tls(access.tls);
         gate_.set_access(std::move(access), std::move(hosts));

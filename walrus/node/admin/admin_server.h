@@ -37,8 +37,8 @@ public:
     virtual std::uint16_t port() const = 0;
     // From any thread.
     virtual void set_access(AdminAccess access, AllowedHosts hosts) = 0;
-    // While the cluster stores ACLs, requests need credentials whatever the settings say.
-    virtual void set_has_stored_acls(bool has) = 0;
+    // While the cluster stores users or ACLs, requests need credentials whatever the settings say.
+    virtual void set_has_stored_security(bool has) = 0;
     // From now on requests are answered, out of `source`, which is used on its loop only and
     // outlives this.  Once.
     virtual void serve(const AdminSource& source) = 0;

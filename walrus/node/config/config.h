@@ -56,9 +56,9 @@ struct OAuthConfig {
 
 // Whom Kafka's own settings admit as a broker, if no cluster secret decides that.
 enum class KafkaPeerRule : std::uint8_t {
-    kNone,        // They do not apply.
-    kAnyClient,   // Each client of the inter-broker listener has full access.
-    kSuperUsers,  // A certificate must belong to one of super.users.
+    kNone,         // They do not apply.
+    kAnyClient,    // Each client of the inter-broker listener has full access.
+    kBrokerNames,  // A certificate must name this broker, a voter's host or a super user.
 };
 
 // The parts of a Kafka configuration that are not settings.  They are never shown.
@@ -74,7 +74,11 @@ struct ImportedConfig {
     std::optional<net::StorePasswords> peer_passwords = {};
     std::vector<std::string> peer_secrets = {};  // From the brokers' own SASL logins.
     KafkaPeerRule peer_rule = KafkaPeerRule::kNone;
+    std::string peer_principals =
+        {};  // For kBrokerNames: super.users, and the rules that map to them.
+    std::string peer_mapping_rules = {};
     bool is_peer_tls_one_way = false;
+    bool lets_clients_change_users = false;  // This matters only without authorization.
     std::uint32_t preferred_node_id = 0;  // A new broker with seeds takes this id if it is unused.
     std::size_t first_brokers = 0;  // Unless it is 0, a new cluster waits for these, not for seeds.
     bool is_seed_registry = false;  // The process takes the place of a dedicated controller.

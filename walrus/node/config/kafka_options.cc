@@ -59,6 +59,7 @@ kafka::KafkaOptions kafka_options(const Config& config, const std::string& addre
         std::string(first.needs_login ? "SASL_" : "") + (first.has_tls ? "SSL" : "PLAINTEXT");
     kafka::KafkaOptions options;
     options.auto_create_topics = config.auto_create_topics;
+    options.lets_clients_change_users = config.imported.lets_clients_change_users;
     options.default_partitions = config.default_partitions;
     options.groups.min_session_timeout_ms = config.group_min_session_timeout_ms;
     options.groups.max_session_timeout_ms = config.group_max_session_timeout_ms;

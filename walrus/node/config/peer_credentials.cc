@@ -85,21 +85,31 @@ bool has_or_seeks_peers(const Config& config) {
     return file && file->has_value() && !file->value_or(member::MemberFile()).peers.empty();
 }
 
-// Returns a function that is true for the certificate subjects of Kafka's super.users.
-Result<std::function<bool(const std::string&)>> super_user_filter(const Config& config) {
-    const auto mapper = PrincipalMapper::parse(config.ssl_principal_mapping_rules);
+// Returns a function that is true for the subjects of the brokers' certificates: those of this
+// broker, those whose common name is a voter's host, and those of Kafka's super.users.
+Result<std::function<bool(const std::string&)>> broker_filter(const Config& config) {
+    const std::string& mapping = config.imported.peer_mapping_rules;
+    const auto mapper = PrincipalMapper::parse(mapping.empty() ? "DEFAULT" : mapping);
     if (!mapper) return mapper.error();
-    const auto rules = Rules().with_settings(config.super_users, false);
+    const auto rules = Rules().with_settings(config.imported.peer_principals, false);
     if (!rules) return rules.error();
-    std::set<std::string> keys;
-    for (const Rule& rule : (*rules)->all()) keys.insert(principal_key(rule.who));
-    if (keys.empty())
-        return Error{Errc::kInvalidArgument,
-                     "super.users: must name the principals of the brokers' certificates, because "
-                     "only those may join the cluster; set it, or set walrus.cluster.secret.file"};
-    return std::function([keys, mapper = *mapper](const std::string& subject) {
+    std::set<std::string> principals;
+    for (const Rule& rule : (*rules)->all()) principals.insert(principal_key(rule.who));
+    std::set<std::string> own_subjects;
+    for (const net::TlsRole role : {net::TlsRole::kPeer, net::TlsRole::kPeerDialer}) {
+        const auto own = net::TlsContext::load("peer TLS", role, peer_tls_files(config),
+                                               net::ClientProof::kRequired);
+        if (!own) return own.error();
+        own_subjects.insert((*own)->subject());
+    }
+    return std::function([=, mapper = *mapper, seeds = config.seeds](const std::string& subject) {
         const std::optional<std::string> principal = mapper ? mapper->map(subject) : subject;
-        return principal && keys.contains(principal_key(*principal));
+        return own_subjects.contains(subject) ||
+               (principal && principals.contains(principal_key(*principal))) ||
+               std::ranges::any_of(seeds, [&](const std::string& seed) {
+                   return (subject + ',')
+                       .starts_with(fmt::format("CN={},", seed.substr(0, seed.rfind(':'))));
+               });
     });
 }
 
@@ -143,8 +153,8 @@ Status set_peer_credentials(const Config& config, net::PeerTransportOptions& opt
     options.tls = peer_tls_files(config);
     options.client_tls = peer_client_tls_files(config);
     options.is_tls_mutual = !config.imported.is_peer_tls_one_way;
-    if (config.imported.peer_rule != KafkaPeerRule::kSuperUsers) return {};
-    auto filter = super_user_filter(config);
+    if (config.imported.peer_rule != KafkaPeerRule::kBrokerNames) return {};
+    auto filter = broker_filter(config);
     if (!filter) return filter.error();
     options.admits_subject = *std::move(filter);
     return {};

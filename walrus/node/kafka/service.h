@@ -32,6 +32,7 @@ namespace walrus::node::kafka {
 struct KafkaOptions {
     // A topic that somebody asks about, and that a producer may want, is made.
     bool auto_create_topics = true;
+    bool lets_clients_change_users = false;  // Otherwise, that requires authorization.
     std::uint32_t default_partitions = 1;
     std::uint32_t default_replication_factor = 0;  // 0 means that topic_defaults has none.
     // Of one Fetch; what a client asks for beyond is not given.

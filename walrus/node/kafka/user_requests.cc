@@ -227,7 +227,8 @@ void handle(const Context& context, AlterUserScramCredentialsRequest request, Ca
     for (const NewSecret& each : request.upsertions)
         changes[each.name].add(each.name, each.mechanism, &each);
     // Else whoever may log in, or need not, could make himself a way in that outlasts his own.
-    if (context.guard == nullptr || context.guard->file_rules() == nullptr)
+    if (context.guard == nullptr ||
+        (context.guard->file_rules() == nullptr && !context.options.lets_clients_change_users))
         for (auto& [user, change] : changes)
             change.refuse(ErrorCode::kSecurityDisabled,
                           "users cannot be changed while authorization is off; set acl_file "

@@ -130,6 +130,13 @@ std::optional<Endpoints> read_endpoints(Translation& translation) {
         translation.reject(
             endpoints.source,
             fmt::format("the inter-broker listener '{}' is missing", printable(inter_broker)));
+    if (!endpoints.clients.empty())
+        endpoints.inter_broker = endpoints.clients.front();
+    else if (!inter_broker.empty())
+        endpoints.inter_broker = {inter_broker,
+                                  protocol_of(translation, endpoints.source, inter_broker, true)};
+    else
+        endpoints.inter_broker = endpoints.controller;
     if (translation.problems.size() > earlier_problems) return std::nullopt;
     if (endpoints.is_controller_only ? endpoints.controller.bound.port != 0
                                      : !endpoints.clients.empty())

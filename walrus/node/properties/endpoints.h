@@ -37,6 +37,8 @@ struct Endpoints {
     Property source;
     std::vector<Endpoint> clients = {};  // The first one is the inter-broker listener.
     Endpoint controller = {};            // Its port is 0 if this process has no such listener.
+    // A dedicated controller has no such listener, but may know its protocol and its credentials.
+    Endpoint inter_broker = {};
     bool is_controller_only = false;
 };
 

@@ -96,7 +96,8 @@ void translate_seeds(Translation& translation, const Endpoints& endpoints, const
     translation.set("raft_host", bound.host, endpoints.source);
     translation.set("raft_port", std::to_string(bound.port), endpoints.source);
     translation.set("raft_advertise_host", advertised.host, source);
-    translation.set("raft_advertise_port", std::to_string(advertised.port), source);
+    if (!translation.has_native("raft_port") || endpoints.controller.bound.port != 0)
+        translation.set("raft_advertise_port", std::to_string(advertised.port), source);
     translation.imported.is_seed_registry = endpoints.is_controller_only;
 }
 

@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <array>
 
 #include "walrus/base/text.h"
 #include "walrus/node/properties/jaas.h"
@@ -187,10 +188,8 @@ void translate_scram_users(Translation& translation, const Endpoints& endpoints)
         translation.warnings.emplace_back(
             "a new cluster has no SCRAM users; create them through another listener, or put those "
             "of `kafka-storage format --add-scram` into a users_file with `walrus-cli users line`");
-    // Without an authorizer, Kafka lets every client change users.  Walrus requires authorization.
-    if (translation.take({"authorizer.class.name"}) == nullptr &&
-        !translation.has_native("client_rules") && !translation.has_native("super_users"))
-        translation.set("allow_everyone_if_no_acl_found", "true", endpoints.source);
+    // Without an authorizer, Kafka lets every client change users.
+    translation.imported.lets_clients_change_users = true;
 }
 
 // Returns true if Kafka lets a client without credentials act as a broker at `listener`.
@@ -207,6 +206,18 @@ bool admits_anonymous_brokers(Translation& translation, const Endpoint& listener
            fmt::format(";{};", supers).find(";User:ANONYMOUS;") != std::string::npos ||
            protocol::lower_case_property(
                translation.take_value({"allow.everyone.if.no.acl.found"})) == "true";
+}
+
+// Returns true if brokers with these stores would accept each other.  A single Kafka broker also
+// runs with other stores, because it never connects to a peer.
+bool suits_peers(const net::TlsFiles& files, bool is_one_way) {
+    return std::ranges::all_of(
+        std::array{net::TlsRole::kPeer, net::TlsRole::kPeerDialer}, [&](net::TlsRole role) {
+            return net::TlsContext::load(
+                       "peer TLS", role, files,
+                       is_one_way ? net::ClientProof::kNone : net::ClientProof::kRequired)
+                .has_value();
+        });
 }
 
 struct Scope {
@@ -282,8 +293,7 @@ void translate_authorizer(Translation& translation) {
 
 bool secure_peers(Translation& translation, const Endpoints& endpoints, bool is_only_voter) {
     const Endpoint& controller = endpoints.controller;
-    const Endpoint& replication =
-        endpoints.clients.empty() ? controller : endpoints.clients.front();
+    const Endpoint& replication = endpoints.inter_broker;
     if (translation.has_native("peer_tls_cert")) return true;
     ImportedConfig& imported = translation.imported;
     for (const auto& [listener, property] :
@@ -304,15 +314,17 @@ bool secure_peers(Translation& translation, const Endpoints& endpoints, bool is_
     }
     const net::TlsFiles files =
         stores_of(translation, controller.has_tls() ? controller : replication);
-    const bool is_one_way = has_sasl || is_open;
-    if (is_only_voter || files.key.empty() || (!is_one_way && files.authority.empty()))
-        return false;
+    // An authorizer could deny a client's certificate what it allows anonymous clients.
+    const bool is_one_way =
+        has_sasl || (is_open && (files.authority.empty() ||
+                                 translation.take({"authorizer.class.name"}) == nullptr));
+    if (files.key.empty() || (!is_one_way && files.authority.empty())) return false;
+    if (is_only_voter && !suits_peers(files, is_one_way)) return false;
     imported.is_peer_tls_one_way = is_one_way;
-    // Without an authorizer, every certificate of the truststore has full access in Kafka too.
     if (!has_secret)
-        imported.peer_rule = is_open || translation.take({"authorizer.class.name"}) == nullptr
-                                 ? KafkaPeerRule::kAnyClient
-                                 : KafkaPeerRule::kSuperUsers;
+        imported.peer_rule = is_one_way ? KafkaPeerRule::kAnyClient : KafkaPeerRule::kBrokerNames;
+    imported.peer_principals = translation.take_value({"super.users"});
+    imported.peer_mapping_rules = translation.take_value({"ssl.principal.mapping.rules"});
     translation.set("peer_tls_cert", files.certificate, endpoints.source);
     translation.set("peer_tls_key", files.key, endpoints.source);
     if (!files.authority.empty()) translation.set("peer_tls_ca", files.authority, endpoints.source);

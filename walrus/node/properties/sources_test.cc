@@ -209,7 +209,7 @@ TEST_F(KafkaConfigTest, WithAnAuthorizerOnlyTheCertificatesOfSuperUsersMakeBroke
         tls +
         "ssl.client.auth=required\nauthorizer.class.name=kafka.security.authorizer.AclAuthorizer");
     EXPECT_FALSE(resolve().value().config.imported.is_peer_tls_one_way);
-    EXPECT_EQ(resolve().value().config.imported.peer_rule, KafkaPeerRule::kSuperUsers);
+    EXPECT_EQ(resolve().value().config.imported.peer_rule, KafkaPeerRule::kBrokerNames);
     sources.environment = {"WALRUS_PEER_TLS_CERT=a", "WALRUS_PEER_TLS_KEY=b",
                            "WALRUS_PEER_TLS_CA=c"};
     EXPECT_TRUE(resolve().value().config.has_authorization());

@@ -25,6 +25,19 @@ Status check_before_waiting(const ResolvedConfig& resolved) {
     return Server::check(resolved, platform);
 }
 
+// Returns what to correct if Kafka's inter-broker settings are the likely cause of `reason`.
+const char* advice(const Config& config, const std::string& reason) {
+    const bool follows_kafka =
+        !config.imported.peer_secrets.empty() || config.imported.peer_passwords;
+    if (!follows_kafka ||
+        (reason.find("TLS") == std::string::npos && reason.find("secret") == std::string::npos))
+        return "";
+    return "; every node, including a dedicated controller, needs the same "
+           "inter.broker.listener.name, "
+           "listener.security.protocol.map and inter-broker login (sasl.jaas.config), and a key "
+           "store if that listener has TLS";
+}
+
 // Runs the discovery on its own loop.  Fails with kClosed after a signal.
 Result<member::SeedDecision> ask_seeds(const Config& config, const ServerEvents& events) {
     net::AsioLoop loop;
@@ -33,17 +46,18 @@ Result<member::SeedDecision> ask_seeds(const Config& config, const ServerEvents&
     if (!listening) return listening.error();
     const auto transport = net::PeerTransport::listen(loop, random, *listening);
     if (!transport) return transport.error();
-    const member::SeedOptions options{.seeds = config.seeds,
-                                      .peer_address = (*transport)->address(),
-                                      .process = random.next() | 1U,
-                                      .quiet_ms = config.first_start_wait_ms,
-                                      .is_restoring = config.restore_from_object_store,
-                                      .needs_votes = !config.bootstrap,
-                                      .preferred_id = config.imported.preferred_node_id,
-                                      .on_waiting = [&](const std::string& reason) {
-                                          log(LogLevel::kInfo, "waiting for the seeds: " + reason);
-                                          events.troubled(reason);
-                                      }};
+    const member::SeedOptions options{
+        .seeds = config.seeds,
+        .peer_address = (*transport)->address(),
+        .process = random.next() | 1U,
+        .quiet_ms = config.first_start_wait_ms,
+        .is_restoring = config.restore_from_object_store,
+        .needs_votes = !config.bootstrap,
+        .preferred_id = config.imported.preferred_node_id,
+        .on_waiting = [&](const std::string& reason) {
+            log(LogLevel::kInfo, "waiting for the seeds: " + reason + advice(config, reason));
+            events.troubled(reason);
+        }};
     Result<member::SeedDecision> decision = Error{Errc::kClosed, "stopped by a signal"};
     const member::SeedDiscovery discovery(options, loop, **transport,
                                           [&](Result<member::SeedDecision> result) {

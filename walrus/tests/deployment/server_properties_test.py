@@ -168,14 +168,29 @@ class ServerProperties(unittest.TestCase):
                             for user in ("broker", "app"))
         self.expect_only_members(member, outsider, "no cluster secret in common")
 
-    def test_only_the_certificate_of_a_super_user_makes_a_broker(self):
+    def test_a_clients_certificate_makes_no_broker(self):
         authority = Authority(self.files / "ca")
         member, outsider = (f"""{self.stores_of(authority, name)}
             listener.security.protocol.map=INNER:SSL,CONTROLLER:SSL
             ssl.client.auth=required
-            authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
             super.users=User:CN=broker""" for name in ("broker", "app"))
         self.expect_only_members(member, outsider, "waiting for the seeds")
+
+    def test_a_broker_joins_the_only_voter_or_a_dedicated_controller_over_tls(self):
+        authority = Authority(self.files / "ca")
+        for voter, roles in ((1, "broker,controller"), (3, "controller")):
+            ports = {voter: (free_port(), free_port())}
+            for node, role in ((voter, roles), (voter + 1, "broker")):
+                ports.setdefault(node, (free_port(), free_port()))
+                started = self.start_voter(node, ports, f"""
+                    {self.stores_of(authority, f"node{node}")}
+                    process.roles={role}
+                    controller.quorum.voters={voter}@127.0.0.1:{ports[voter][1]}
+                    listener.security.protocol.map=INNER:SSL,CONTROLLER:PLAINTEXT
+                    ssl.client.auth=required
+                    ssl.principal.mapping.rules=RULE:^CN=(node).*$/$1/
+                    super.users=User:node""")
+                self.assertIn("ready", started.stdout.readline())
 
     def is_served(self, port, authority, certificate=()):
         context = ssl.create_default_context(cafile=authority.file)

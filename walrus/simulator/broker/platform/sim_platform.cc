@@ -77,7 +77,7 @@ public:
     ~SimAdminServer() override { published_ = nullptr; }
 
     std::uint16_t port() const override { return port_; }
-    void set_has_stored_acls(bool /*has*/) override {}
+    void set_has_stored_security(bool /*has*/) override {}
     void set_access(node::AdminAccess /*access*/, node::AllowedHosts /*hosts*/) override {}
     void serve(const node::AdminSource& source) override { source_ = &source; }
     void finish_startup() override { published_ = source_; }
