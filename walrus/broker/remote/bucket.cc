@@ -73,8 +73,12 @@ Result<ListedEpochs> check_listed_epochs(const objectstore::ObjectStore& store,
             listed.has_own = true;
         else if (name.compare(0, kEpochBytes, own, 0, kEpochBytes) < 0)
             listed.earlier_keys.push_back(fmt::format("{}/{}", kGenerationsFolder, name));
-        else
+        else if (name.compare(0, kEpochBytes, own, 0, kEpochBytes) == 0)
             return clone_error(store);
+        else  // A paused broker also finds the epoch of its own cluster's next controller.
+            return Error{Errc::kFenced, fmt::format("{} (ignore this if the controller has just "
+                                                    "changed, and the error does not recur)",
+                                                    clone_error(store).message)};
     }
     return listed;
 }

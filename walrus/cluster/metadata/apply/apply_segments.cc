@@ -56,7 +56,15 @@ bool room_after(Offset base) {
     return base.value < kMaxPosition;
 }
 
-void seal(Segment& segment, const SealedContent& content, std::uint64_t wall_ms, Index index) {
+// Seals the segment on `holders`.  A failed replica among them stays incomplete until its broker
+// reports otherwise, because the proposer may remember a response from before the loss.
+void seal(Segment& segment, const SealedContent& content, std::vector<ReplicaId> holders,
+          std::uint64_t wall_ms, Index index) {
+    for (ReplicaId& holder : holders)
+        if (segment.failed_replicas != 0 && content.length > 0 &&
+            segment.has_replica(holder.node) && !segment.has_complete_replica(holder.node))
+            holder.disk = kNoDisk;
+    segment.replicas = std::move(holders);
     segment.state = SegmentState::kSealed;
     segment.length = content.length;
     segment.bytes = content.bytes;
@@ -179,14 +187,7 @@ CommandResult apply_body(ClusterData& data, Index index, const SealAndOpen& comm
     check = check_next(data, target.topic->config, command.next);
     if (check != Outcome::kApplied) return target.reject(check);
 
-    // The leader may remember an acknowledgement from before the replica lost its records.
-    std::vector<ReplicaId> holders = command.holders;
-    for (ReplicaId& holder : holders)
-        if (segment.failed_replicas != 0 && command.content.length > 0 &&
-            segment.has_replica(holder.node) && !segment.has_complete_replica(holder.node))
-            holder.disk = kNoDisk;
-    seal(segment, command.content, command.next.wall_ms, index);
-    segment.replicas = std::move(holders);
+    seal(segment, command.content, command.holders, command.next.wall_ms, index);
     keep_what_follows(data, *target.topic, index);
     open_next(data, *target.topic, command.next, index, target.result);
     return target.result;
@@ -223,8 +224,7 @@ CommandResult apply_body(ClusterData& data, Index index, const Seal& command) {
         if (check != Outcome::kApplied) return target.reject(check);
     }
 
-    seal(segment, command.content, command.wall_ms, index);
-    segment.replicas = command.holders;
+    seal(segment, command.content, command.holders, command.wall_ms, index);
     keep_what_follows(data, *target.topic, index);
     if (command.next) open_next(data, *target.topic, *command.next, index, target.result);
     return target.result;
@@ -257,8 +257,8 @@ CommandResult apply_body(ClusterData& data, Index index, const UncleanSeal& comm
     const std::uint64_t unsealed_end =
         is_version_7 && target.topic->is_companion() ? command.content.length : segment.max_records;
     const std::uint64_t end = shortens ? segment.length + segment.lost_records : unsealed_end;
-    seal(segment, command.content, shortens ? segment.sealed_ms : command.wall_ms, index);
-    segment.replicas = command.holders;
+    seal(segment, command.content, command.holders, shortens ? segment.sealed_ms : command.wall_ms,
+         index);
     // An acknowledged offset must never name another record.
     segment.lost_records = end - command.content.length;
     // A sealed segment keeps its end, so no offset will be assigned again.

@@ -80,6 +80,17 @@ TEST_F(CompletenessTest, AFailedReplicaStaysIncompleteIfTheLeaderNamesItAsAHolde
     EXPECT_EQ(segment(kOpen).replicas, (std::vector{copy_on(1), copy_on(2), {3, kNoDisk}}));
 }
 
+TEST_F(CompletenessTest, AReplicaThatFailsDuringAFailoverStaysIncompleteAfterTheSeal) {
+    ASSERT_EQ(run(BeginSeal{{topic_, kOpen}, segment(kOpen).epoch}), Outcome::kApplied);
+    ASSERT_EQ(run(incomplete(kOpen, 3)), Outcome::kApplied);
+    ASSERT_EQ(run(Seal{{topic_, kOpen},
+                       segment(kOpen).epoch,
+                       {10, 100, ChainHash{1}},
+                       {copy_on(2), copy_on(3)}}),
+              Outcome::kApplied);
+    EXPECT_EQ(segment(kOpen).replicas, (std::vector{copy_on(2), {3, kNoDisk}}));
+}
+
 TEST_F(CompletenessTest, AReportThatChangesNothingIsRejected) {
     for (const SegmentNumber number : {kSealed, kOpen}) {
         EXPECT_EQ(run(complete(number, 2)), Outcome::kInvalid);
