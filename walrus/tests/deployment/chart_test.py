@@ -32,7 +32,7 @@ INSIDE = f"walrus.{pods.NAMESPACE}.svc"
 KUBECTL = """#!/bin/sh
 case $1 in
     get) echo 5 ;;
-    exec) pod=$2 && shift 5 && exec nsenter --net=/run/netns/$pod "$@" ;;
+    exec) [ "$2" = walrus-0 ] && shift 5 && exec nsenter --net=/run/netns/walrus-0 "$@" ;;
     *) echo "$@" ;;
 esac
 """
@@ -241,8 +241,10 @@ class Operation(unittest.TestCase):
                 f"--to={broker}").returncode == 0)
         (self.root / "kubectl").write_text(KUBECTL)
         (self.root / "kubectl").chmod(0o755)
+        # A command of `kubectl exec` has the container's variables.
+        environment = self.pods[0].environment
         printed = output_of(KUBERNETES / "scale-down.sh", "walrus", "3", timeout=300,
-                            env={"PATH": f"{self.root}:{PROGRAMS}:{os.environ['PATH']}"})
+                            env=environment | {"PATH": f"{self.root}:{environment['PATH']}"})
         self.assertIn("scale statefulset/walrus --replicas 3", printed)
         for ordinal in (4, 3):
             self.until("a restart that does not join",
