@@ -173,8 +173,9 @@ WORDS = (
         where=("walrus/*",),
         # A test that kills its child talks to it through a pipe.
         # The file watcher reads the operator's files, which OpenSSL also opens by their paths.
+        # The server log is a stdio stream, which fopen() cannot create with a mode.
         allowed=("walrus/env/*", "walrus/testing/sim_*", "walrus/wal/*kill_*",
-                 "walrus/node/config/file_watcher.cc"),
+                 "walrus/node/config/file_watcher.cc", "walrus/node/log_output.cc"),
     ),
     Word(
         "sleep",
