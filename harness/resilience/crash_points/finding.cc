@@ -75,6 +75,9 @@ std::string loss_text(const Crash& crash, const std::string& file) {
         case kLoseWrite:
             return fmt::format("The sectors of unsynced write number {} to {} are lost.",
                                crash.value + 1, file);
+        case kZeroedFile:
+            return fmt::format(
+                "The new size of {} reaches the disk, but its new bytes read as zeros.", file);
         case kScatter: return fmt::format("Only some unsynced sectors of {} reach the disk.", file);
         case kKeepFile:
             return fmt::format("The unsynced data of all files except {} is lost.", file);

@@ -106,10 +106,12 @@ void ModelDisk::change_names(const DiskCall& call) {
         change.names.push_back({to, file_at(to), change.file});
         change.path = file.path = call.new_path;
     }
-    // ext4 writes a file's data before a rename that replaces another file (auto_da_alloc).
+    // Before a rename that replaces another file, ext4 allocates the file's blocks (auto_da_alloc).
+    // It does not wait for their data (dioread_nolock), so only the size goes with the new name.
     if (model_ == DiskModel::kExt4 && call.kind == CallKind::kRename && file_at(to) != 0) {
-        change.base = {file.base, written_back(file)};
-        file.base = change.base->second;
+        const FileContent before = file.base;
+        file.base.resize(file.cached.size());
+        change.base = {before, file.base};
     }
     for (const NameChange& each : change.names) set_name(names_, each.name, each.after);
     changes_.push_back(std::move(change));
@@ -246,8 +248,9 @@ std::vector<Crash> ModelDisk::power_cuts(const DiskCall& last) const {
     std::ranges::copy(single_losses(), std::back_inserter(cuts));
     for (std::size_t lost = 0; lost < std::min(changes_.size(), kVariedChanges); ++lost)
         cuts.push_back({kLoseData, 0, lost});
-    if (unsynced_.size() > 2) {
-        for (const std::uint64_t id : unsynced_files()) cuts.push_back({kKeepFile, id});
+    for (const std::uint64_t id : unsynced_files()) {
+        if (unsynced_.size() > 2) cuts.push_back({kKeepFile, id});
+        if (size_of(id) > files_.at(id).base.size()) cuts.push_back({kZeroedFile, id});
     }
     if (last.is_write() && last.error == 0 && files_.contains(last.file))
         add_tears(last.file, cuts);
@@ -315,17 +318,22 @@ FileContent ModelDisk::torn_content(const File& file, const Crash& crash) const 
             const std::uint64_t end =
                 std::min((page + 1) * kModelPage,
                          (range.end + kModelSector - 1) / kModelSector * kModelSector);
+            // A new block of ext4 reads as zeros until all of it has been written.
+            if (model_ == DiskModel::kExt4 && page * kModelPage >= file.base.size()) {
+                if (crash.kind != kScatter || combine_hashes(crash.value, page) % 2 == 0)
+                    lose(page * kModelPage, (page + 1) * kModelPage);
+                continue;
+            }
             if (crash.kind != kScatter) lose(begin, end);
             for (std::uint64_t at = begin; crash.kind == kScatter && at < end; at += kModelSector) {
                 if (combine_hashes(crash.value, at) % 2 == 0) lose(at, at + kModelSector);
             }
         }
     }
-    if (intact_size == content.size()) return content;
-    // ext4 extends a file only over whole blocks that it has written.
+    if (intact_size == content.size() || crash.kind != kTornTail) return content;
+    // The write-back of ext4 extends a file by whole blocks.
     if (model_ == DiskModel::kExt4) intact_size -= intact_size % kModelPage;
-    if (model_ == DiskModel::kExt4 || crash.kind == kTornTail)
-        content.resize(std::max(intact_size, file.base.size()));
+    content.resize(std::max(intact_size, file.base.size()));
     return content;
 }
 
@@ -341,6 +349,11 @@ FileContent ModelDisk::surviving_content(std::uint64_t id, const Crash& crash) c
         return file.base;
     }
     if (crash.kind == (id == crash.file ? kLoseFile : kKeepFile)) return file.base;
+    if (crash.kind == kZeroedFile && id == crash.file) {
+        FileContent content = file.base;
+        content.resize(file.cached.size());
+        return content;
+    }
     if (crash.tears() && id == crash.file) return torn_content(file, crash);
     FileContent content = written_back(file);
     if (crash.kind != kLoseMetadata) return content;

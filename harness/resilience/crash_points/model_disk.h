@@ -29,6 +29,7 @@ struct Crash {
         kTornHead,      // Loses the last write to `file` up to the offset `value`.
         kZeroedTail,    // As kTornTail, but the file keeps its new size.
         kLoseWrite,     // Loses the unsynced write to `file` that has the index `value`.
+        kZeroedFile,    // As kLoseFile, but the file keeps its new size.
         kScatter,       // Loses random sectors of `file`.  `value` is the seed.
         kKeepFile,      // Loses the data of all files except `file`.
         kLoseChange,    // Loses the change of names that has the index `value`.

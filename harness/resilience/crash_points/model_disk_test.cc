@@ -99,7 +99,7 @@ TEST(ModelDisk, OnlyPosixLosesTheNameOfASyncedFile) {
     EXPECT_THAT(logs_after(DiskModel::kPosix, {}, calls), ElementsAre("(absent)", "new"));
 }
 
-TEST(ModelDisk, OnlyPosixReplacesAFileBeforeItsDataIsWritten) {
+TEST(ModelDisk, AReplacedFileCanBeZerosOnExt4AndAlsoEmptyOnPosix) {
     const std::vector<DiskCall> calls = {create_call("tmp", kTmpId),
                                          write_call(kTmpId, 0, "new"),
                                          {.kind = CallKind::kRename,
@@ -108,18 +108,29 @@ TEST(ModelDisk, OnlyPosixReplacesAFileBeforeItsDataIsWritten) {
                                           .directory = kRootFileId,
                                           .new_directory = kRootFileId}};
     EXPECT_THAT(logs_after(DiskModel::kExt4, image_with_log("old"), calls),
-                ElementsAre("new", "old"));
+                ElementsAre(std::string(3, 0), "new", "old"));
     EXPECT_THAT(logs_after(DiskModel::kPosix, image_with_log("old"), calls),
-                ElementsAre("", "new", "old"));
+                ElementsAre("", std::string(3, 0), "new", "old"));
+    std::vector synced = calls;
+    synced.push_back(sync_call(kRootFileId));
+    EXPECT_THAT(logs_after(DiskModel::kExt4, image_with_log("old"), synced),
+                ElementsAre(std::string(3, 0), "new"));
+    synced.push_back(sync_call(kTmpId));
+    EXPECT_THAT(logs_after(DiskModel::kExt4, image_with_log("old"), synced), ElementsAre("new"));
 }
 
-TEST(ModelDisk, Ext4KeepsAPrefixOfAnAppendAndPosixAlsoLeavesZeros) {
+TEST(ModelDisk, AnAppendLeavesAPrefixOrZerosByBlocksOnExt4AndBySectorsOnPosix) {
     const std::string whole = "old" + std::string(9'000, 'n');
     const std::vector calls = {write_call(kLogId, 3, whole.substr(3))};
-    EXPECT_THAT(logs_after(DiskModel::kExt4, image_with_log("old"), calls),
-                ElementsAre("old", whole.substr(0, 4096), whole.substr(0, 8192), whole));
+    const auto zeros_from = [&](std::size_t offset) {
+        return whole.substr(0, offset) + std::string(whole.size() - offset, 0);
+    };
+    const auto logs = logs_after(DiskModel::kExt4, image_with_log("old"), calls);
+    EXPECT_THAT(logs, ::testing::IsSupersetOf({whole.substr(0, 3), whole.substr(0, 4096), whole,
+                                               zeros_from(3), zeros_from(4096), zeros_from(8192)}));
+    EXPECT_THAT(logs, Not(Contains(zeros_from(8704))));
     EXPECT_THAT(logs_after(DiskModel::kPosix, image_with_log("old"), calls),
-                Contains(whole.substr(0, 512) + std::string(whole.size() - 512, 0)));
+                Contains(zeros_from(8704)));
 }
 
 TEST(ModelDisk, OverwritesAreReorderedUnlessASyncSeparatesThem) {

@@ -36,6 +36,7 @@ bool CrashState::hits_new_store() const {
         recording->count_acknowledged(point, crash) > 0)
         return false;
     return recording->activity_at(point) == SystemActivity::kInitializing ||
+           crash.kind == Crash::Kind::kZeroedFile ||
            (!crash.tears() && crash.kind != Crash::Kind::kKeepAll);
 }
 

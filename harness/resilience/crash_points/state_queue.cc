@@ -37,7 +37,7 @@ std::string context_of(const Recording& recording, std::size_t point) {
 // Distinguishes tears that need different defences.  A length check detects a record whose last
 // write is missing, but only a checksum detects a gap in a record of full length.
 const char* tear_shape(const CrashState& state) {
-    if (!state.crash.tears()) return "";
+    if (!state.crash.tears() || state.crash.kind == Crash::Kind::kZeroedFile) return "";
     const std::vector<DiskCall>& calls = state.recording->calls;
     if (state.point < calls.size() && calls[state.point].is_write() &&
         calls[state.point].file == state.crash.file)

@@ -113,6 +113,27 @@ TEST_F(FaultDiskTest, OnExt4TheSyncOfANewFileCommitsTheEarlierNamesOfItsNodeOnly
     EXPECT_FALSE(fs::exists(path("later")));
 }
 
+TEST_F(FaultDiskTest, OnExt4AnUnsyncedFileThatReplacesAnotherKeepsOnlyItsSize) {
+    ASSERT_TRUE(disk_->set_model(DiskModel::kExt4));
+    make_durable("log", "old");
+    write(open("next", O_RDWR | O_CREAT), std::string(5000, 'n'), 0);
+    fs::rename(path("next"), path("log"));
+    sync_names();
+    lose_power();
+    EXPECT_TRUE(content("log") == std::string(5000, 0));
+}
+
+TEST_F(FaultDiskTest, OnExt4ATornAppendHasWholeBlocksOfZeros) {
+    ASSERT_TRUE(disk_->set_model(DiskModel::kExt4));
+    make_durable("log", "");
+    write(open("log", O_RDWR), std::string(4 << 20, 'n'), 0);
+    lose_power(512);
+    const std::string log = content("log");
+    std::set<std::string> blocks;
+    for (std::size_t at = 0; at < log.size(); at += 4096) blocks.insert(log.substr(at, 4096));
+    EXPECT_TRUE(blocks == std::set({std::string(4096, 0), std::string(4096, 'n')}));
+}
+
 TEST_F(FaultDiskTest, APosixCutSaysWhichNamesExt4WouldHaveKept) {
     ASSERT_EQ(::fsync(open("log", O_RDWR | O_CREAT).get()), 0);
     open("later", O_RDWR | O_CREAT);

@@ -120,11 +120,12 @@ public:
         if (const int error = admit(std::move(call))) return error;
         const bool replaces = ::faccessat(to.directory_fd(), new_name, F_OK, 0) == 0;
         if (const int error = fs_.directories_.rename(entry(name), to, flags)) return error;
-        // ext4 writes a file's data before a rename that replaces another file (auto_da_alloc).
-        if (replaces && fs_.model_ == DiskModel::kExt4) {
+        // Before a rename that replaces another file, ext4 allocates the file's blocks
+        // (auto_da_alloc).  It does not wait for their data (dioread_nolock).
+        if (replaces && flags != RENAME_EXCHANGE && fs_.model_ == DiskModel::kExt4) {
             const FileDescriptor file(
                 ::openat(to.directory_fd(), new_name, O_PATH | O_NOFOLLOW | O_CLOEXEC));
-            fs_.undo_.synced(file.get());
+            fs_.undo_.allocated(file.get());
         }
         update_path(entry(name));
         update_path(to);

@@ -133,6 +133,7 @@ void UndoLog::synced(int fd) {
     if (found == files_.end()) return;
     FileState& state = found->second;
     state.blocks.clear();
+    state.allocated_size = 0;
     state.durable_size = static_cast<std::uint64_t>(facts.st_size);
     if (state.doomed.empty()) files_.erase(found);
 }
@@ -161,6 +162,10 @@ UndoLog::FileState* UndoLog::known_state(int fd) {
     return found == files_.end() ? nullptr : &found->second;
 }
 
+void UndoLog::allocated(int fd) {
+    if (FileState* const state = known_state(fd)) state->allocated_size = size_of(fd);
+}
+
 void UndoLog::range_synced(int fd, std::uint64_t offset, std::uint64_t size) {
     FileState* const state = known_state(fd);
     if (state == nullptr) return;
@@ -183,6 +188,7 @@ void UndoLog::written_durably(int fd, std::uint64_t offset, std::uint64_t size) 
     FileState* state = known_state(fd);
     if (state == nullptr || size == 0) return;
     const std::uint64_t end = offset + size;
+    if (end == size_of(fd)) state->allocated_size = 0;
     if (end > state->durable_size) {
         // What lies between the durable end and here is part of the file now, and nothing yet.
         for (std::uint64_t block = (state->durable_size + kUndoBlock - 1) / kUndoBlock;
@@ -248,12 +254,14 @@ void UndoLog::cut_file(InodeId id, FileState& state, const PowerCut& plan, Rando
     const std::uint64_t sector = plan.torn_bytes == 0 ? kUndoBlock : plan.torn_bytes;
     if (plan.torn_bytes > 0 && now > end) {
         // The size is one of those that it had on the way; behind it some sectors never came.
-        const std::uint64_t first = end / sector;
-        end = std::max(end, (first + random.below(now / sector - first + 1)) * sector);
-        const std::vector<std::byte> nothing(sector);
-        for (std::uint64_t at = state.durable_size; at < end; at += sector - at % sector) {
-            const std::uint64_t size = sector - at % sector;
-            if (plan.model == DiskModel::kExt4 || survives()) {
+        // ext4 extends a file by whole blocks, each of which has its data or reads as zeros.
+        const std::uint64_t unit = plan.model == DiskModel::kExt4 ? kUndoBlock : sector;
+        const std::uint64_t first = end / unit;
+        end = std::max(end, (first + random.below(now / unit - first + 1)) * unit);
+        const std::vector<std::byte> nothing(unit);
+        for (std::uint64_t at = state.durable_size; at < end; at += unit - at % unit) {
+            const std::uint64_t size = unit - at % unit;
+            if (survives()) {
                 report.kept += size;
             } else {
                 note(write_back(fd, nothing.data(), size, at));
@@ -282,6 +290,11 @@ void UndoLog::cut_file(InodeId id, FileState& state, const PowerCut& plan, Rando
         if (at >= end) continue;
         note(write_back(fd, content.data(), std::min<std::uint64_t>(content.size(), end - at), at));
         discard(at, content.size());
+    }
+    if (state.allocated_size > end) {
+        end = state.allocated_size;
+        if (::ftruncate(fd, static_cast<off_t>(end)) != 0)
+            note(os_error("resize", state.path, errno));
     }
     if (discarded.empty() && now == end) return;
     report.files.push_back({id,

@@ -69,6 +69,9 @@ public:
     Status before_resize(int fd, const std::string& path, std::uint64_t size);
     // Its content is durable.
     void synced(int fd);
+    // Makes the file's present size durable if it has grown.  A power cut leaves zeros in place of
+    // the appended bytes until they are synced.
+    void allocated(int fd);
     // Makes the blocks of a range durable, except those whose sync has failed.
     void range_synced(int fd, std::uint64_t offset, std::uint64_t size);
     // Returns true if a power cut would change the file's content but not its size.
@@ -99,6 +102,8 @@ private:
         FileDescriptor file;
         std::string path;  // As it was last used.
         std::uint64_t durable_size = 0;
+        // A power cut extends the file to this size with zeros.
+        std::uint64_t allocated_size = 0;
         Blocks blocks;  // Since the last sync, whatever became of it.
         Blocks doomed;  // Whose sync failed.
     };
