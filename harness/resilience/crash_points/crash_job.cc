@@ -43,6 +43,8 @@ WALRUS_JSON_KEYS(CrashSearchResult) {
     io("kinds", v.kinds);
     io("states_by_fault", v.states_by_fault);
     io("unreached_faults", v.unreached_faults);
+    io("refusals", v.refusals);
+    io("skips_syncs", v.skips_syncs);
     io("has_mapped_writes", v.has_mapped_writes);
     io("checking_ns", v.checking_ns);
     io("findings", v.findings);
@@ -189,12 +191,19 @@ Status do_crash_job(const Registry& registry, Job job) {
     const auto subject = make_subject(registry, job, order, mount);
     const ResilienceCheck& check = scenario->check;
     order.limits.may_refuse = check.may_refuse;
+    const bool claims_syncs = job.row.durability >= Durability::kDisk;
+    const bool is_waived =
+        check.final_crash == FinalCrashKind::kKill || check.final_crash == FinalCrashKind::kNone;
+    order.limits.ends_with_power_cut =
+        order.limits.faults.power_cuts || (claims_syncs && !is_waived);
     CallRecorder recorder(
         **disk, std::move(*trace), *subject,
         {mount, check.allow, check.recovery_timeout_ns / 1'000'000 * check.timeout_multiplier});
     CrashSearch search(recorder, order.limits, make_listener(job, order));
-    const auto result = order.replay.empty() ? search.run() : search.replay(std::move(*saved));
-    return result ? send_crash_result(kCrashResultMark, *result) : result.error();
+    auto result = order.replay.empty() ? search.run() : search.replay(std::move(*saved));
+    if (!result) return result.error();
+    result->skips_syncs = claims_syncs && !order.limits.ends_with_power_cut;
+    return send_crash_result(kCrashResultMark, *result);
 }
 
 }  // namespace walrus::harness

@@ -53,6 +53,17 @@ class CrashPoints(unittest.TestCase):
     def test_a_search_that_is_cut_short_does_not_pass(self):
         self.explore(11, "", "--states", "2")
 
+    def test_a_search_in_which_every_power_cut_ends_in_a_refusal_does_not_pass(self):
+        output = self.explore(11, "no-sync counted", "--faults", "kill",
+                              "--set", "check.may_refuse=true")
+        self.assertIn("cannot show a missing sync", output)
+
+    def test_a_missing_sync_is_found_unless_the_user_turns_off_every_power_cut(self):
+        self.explore(0, "no-sync", "--faults", "kill", "--set", "check.final_crash=kill")
+        self.assertIn("Syncs were not checked", (self.out / "crash-points.html").read_text())
+        found = self.findings("no-sync", "--faults", "kill")
+        self.assertIn("a power cut loses unsynced data of log", found)
+
     def test_each_of_three_defects_gets_a_report_that_replays(self):
         found = self.findings("epoch-in-place no-repair no-directory-sync", *CRASHES, records=8)
         epoch = found["it crashes during appends, after a call on epoch"]

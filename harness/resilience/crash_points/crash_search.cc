@@ -34,9 +34,8 @@ std::uint64_t append_time_ns(const CrashSearchLimits& limits) {
     return std::max<std::uint64_t>(limits.duration_ns / 3, 5'000'000'000);
 }
 
-// A busy host can exceed the short timeout of a run with an injected error.
-bool has_timed_out_before_fault(const Recording& recording) {
-    return !recording.fault_point && recording.symptom && recording.symptom->is_timeout;
+bool has_failed_before_fault(const Recording& recording) {
+    return !recording.fault_point && recording.symptom;
 }
 
 }  // namespace
@@ -134,6 +133,7 @@ Result<CrashSearchResult> CrashSearch::run() {
     if (!ended)
         result_.problems.insert(
             fmt::format("The search ended early: {}.", printable(ended.error().message)));
+    if (ended && !has_findings() && queue_->rounds() > 0) check_premises();
     result_.checking_ns = clock.monotonic_ns() - recorded_ns;
     return result_;
 }
@@ -177,6 +177,25 @@ Status CrashSearch::confirm_last_timeouts(std::uint64_t deadline_ns) {
             "check.recovery_timeout with --set.",
             timeouts_.size()));
     return {};
+}
+
+void CrashSearch::check_premises() {
+    if (!has_survived_crash_) {
+        result_.problems.emplace(
+            "The system returned no acknowledged record after a crash, so nothing was checked. "
+            "Turn off check.may_refuse.");
+    } else if (limits_.ends_with_power_cut && !has_survived_power_cut_) {
+        result_.problems.emplace(
+            "The system returned no acknowledged record after a power cut, so the search cannot "
+            "show a missing sync. Turn off check.may_refuse.");
+    }
+    for (const auto& [error, has_struck] : append_errors_) {
+        if (has_struck) continue;
+        result_.problems.insert(fmt::format(
+            "No {} was injected during appends, because the system did not repeat its calls. Make "
+            "its file names repeatable, or choose --faults kill,power-loss.",
+            error));
+    }
 }
 
 bool CrashSearch::has_findings() const {
@@ -224,7 +243,15 @@ bool CrashSearch::has_failed(const Recording& recording) const {
 Result<CrashSearch::Recorded> CrashSearch::recover(const CrashState& state, std::uint64_t records) {
     const std::uint64_t begin_ns = machine_clock().monotonic_ns();
     auto recorded = recorder_.record(recovery_plan(state, records));
-    if (!recorded || !has_failed(**recorded)) return recorded;
+    if (!recorded) return recorded;
+    if (!(*recorded)->symptom && !state.acknowledged().empty()) {
+        has_survived_crash_ = true;
+        if (state.crash.kind == Crash::Kind::kLoseAll) has_survived_power_cut_ = true;
+    }
+    if (!has_failed(**recorded)) {
+        if ((*recorded)->symptom) ++result_.refusals;
+        return recorded;
+    }
     if ((*recorded)->symptom->is_timeout) {
         timed_out_ns_ += machine_clock().monotonic_ns() - begin_ns;
         timeouts_.emplace_back(state, *recorded);
@@ -241,7 +268,7 @@ Status CrashSearch::check(const CrashState& state) {
     const auto first = recover(state, kRecordsAfterRecovery);
     if (!first) return first.error();
     if ((*first)->symptom) return {};
-    const Crash strongest{limits_.faults.power_cuts ? Crash::Kind::kLoseAll : Crash::Kind::kKill};
+    const Crash strongest{limits_.ends_with_power_cut ? Crash::Kind::kLoseAll : Crash::Kind::kKill};
     const auto second = recover({*first, (*first)->calls.size(), 0, strongest}, 0);
     if (!second) return second.error();
     // The repair of a torn file runs only on such a state, and has crash points of its own.
@@ -263,12 +290,23 @@ Status CrashSearch::check_fault(const QueuedState& queued) {
     plan.reads =
         plan.reads && original.activity_at(original.steps[1].point + 1) == SystemActivity::kReading;
     auto recorded = recorder_.record(plan);
-    if (recorded && has_timed_out_before_fault(**recorded)) {
+    // A busy host can exceed the short timeout of a run with an injected error.
+    if (recorded && has_failed_before_fault(**recorded)) {
         plan.is_patient = true;
         recorded = recorder_.record(std::move(plan));
     }
     if (!recorded) return recorded.error();
     const Recorded& faulty = *recorded;
+    if (has_failed_before_fault(*faulty))
+        result_.problems.insert(
+            fmt::format("The system {} before an error was injected, in two repetitions of a run "
+                        "that had worked. {}",
+                        faulty->symptom->text, printable(faulty->symptom->error)));
+    if (queued.fault->effect != CallFault::Effect::kKill &&
+        original.activity_at(queued.state.point) == SystemActivity::kAppending) {
+        const bool is_eio = queued.fault->effect == CallFault::Effect::kEio;
+        append_errors_[is_eio ? "EIO" : "ENOSPC"] |= faulty->fault_point.has_value();
+    }
     if (!faulty->fault_point) {
         ++result_.unreached_faults;
         return {};

@@ -27,6 +27,8 @@ struct CrashSearchLimits {
     // After this time, the search ends as soon as it has tried every kind of state.
     std::uint64_t preferred_ns = 0;
     bool may_refuse = false;  // The system may refuse to start.
+    // The second crash of each state is a power cut, as the final crash of a fault run is.
+    bool ends_with_power_cut = false;
 };
 
 struct CrashSearchResult {
@@ -36,6 +38,8 @@ struct CrashSearchResult {
     CoverageCount kinds = {};
     std::map<std::string, CoverageCount> states_by_fault = {};
     std::uint64_t unreached_faults = 0;  // Their call did not recur when the run was repeated.
+    std::uint64_t refusals = 0;          // The starts that failed, as check.may_refuse allows.
+    bool skips_syncs = false;  // The user has turned off the power cuts of a synced class.
     bool has_mapped_writes = false;
     std::uint64_t checking_ns = 0;
     std::vector<CrashFinding> findings = {};
@@ -87,6 +91,8 @@ private:
     Status confirm_last_timeouts(std::uint64_t deadline_ns);
     // Checks the next state or timeout.  Returns false if there is none.
     Result<bool> check_next();
+    // Adds a problem for each premise of a pass that the search has not established.
+    void check_premises();
     bool has_findings() const;
     bool has_failed(const Recording& recording) const;
     void publish_progress();
@@ -100,6 +106,12 @@ private:
     std::uint64_t timed_out_ns_ = 0;  // The duration of the attempts that timed out.
     bool has_confirmed_hang_ = false;
     std::uint64_t added_recoveries_ = 0;
+    // The system has returned acknowledged records after any crash, and after a power cut that
+    // lost everything unsynced.
+    bool has_survived_crash_ = false;
+    bool has_survived_power_cut_ = false;
+    // The errors that were tried during appends, and whether one of each has struck.
+    std::map<std::string, bool> append_errors_;
 };
 
 }  // namespace walrus::harness

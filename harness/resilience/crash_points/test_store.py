@@ -1,5 +1,6 @@
 """A library adapter for a log with selectable defects.  Usage: test_store.py DATA [DEFECT...]"""
 
+import glob
 import json
 import mmap
 import os
@@ -51,6 +52,8 @@ class Log:
                 break
             self.values.append(line[8:-1].decode())
             self.end += len(line)
+        if "counted" in DEFECTS and len(self.values) < len(glob.glob("record-*")):
+            sys.exit("records are missing")
         self.file = os.open("log", os.O_RDWR)
         self.mapping = None
         if "mapped" in DEFECTS:
@@ -68,13 +71,15 @@ class Log:
         try:
             if self.mapping:
                 self.mapping.flush(0, 4096 if "short-msync" in DEFECTS else self.end + len(line))
-            else:
+            elif "no-sync" not in DEFECTS:
                 os.fdatasync(self.file)
         except OSError:
             if "unchecked" not in DEFECTS:
                 raise
         self.end += len(line)
         self.values.append(value)
+        if "counted" in DEFECTS:
+            replace(f"record-{len(self.values)}", b"", in_place=True)
         if len(self.values) == 7 and "epoch-in-place" in DEFECTS:
             replace("epoch", b"1", in_place=True)
 

@@ -61,6 +61,14 @@ std::vector<std::string> coverage_sentences(const CrashSearchResult& result) {
         sentences.push_back(fmt::format(
             "Faults that were not injected, because the system did not repeat their call: {}.",
             result.unreached_faults));
+    if (result.refusals > 0)
+        sentences.push_back(fmt::format(
+            "Starts that the system refused, as check.may_refuse allows, so that no records were "
+            "read: {}.",
+            result.refusals));
+    if (result.skips_syncs)
+        sentences.emplace_back(
+            "Syncs were not checked, because --faults and check.final_crash exclude power cuts.");
     if (result.kinds.checked < result.kinds.total)
         sentences.emplace_back(
             "Some kinds of state were not tried. Allow more with --for or --states.");

@@ -67,7 +67,7 @@ Result<CrashSearchResult> run_crash_job(const CrashStage& stage, const Job& job,
     WALRUS_RETURN_IF_ERROR(child->send_line(nlohmann::json(job).dump() + "\n"));
     CrashProgress progress(stage.terminal, stage.system.name);
     std::optional<CrashSearchResult> result;
-    for (;;) {
+    for (bool is_final = false;;) {
         const auto line = child->read_line(kSilenceMs, OnSignal::kForward);
         progress.clear();
         if (!line && !result) return line.error();
@@ -77,6 +77,8 @@ Result<CrashSearchResult> run_crash_job(const CrashStage& stage, const Job& job,
             return std::move(*result);
         }
         if (line->starts_with('{')) {
+            if (result && !is_final)
+                result->problems.insert(fmt::format("The search ended early. See {}.", log));
             if (result) return std::move(*result);
             return Error{Errc::kIo,
                          "cannot check crash points: " +
@@ -88,6 +90,7 @@ Result<CrashSearchResult> run_crash_job(const CrashStage& stage, const Job& job,
             for (std::string* text : {&finding.error, &finding.log})
                 *text = mask_secrets_in_message(*text, stage.system);
         }
+        is_final = line->starts_with(kCrashResultMark);
         if (line->starts_with(kProgressMark)) progress.show(*result);
     }
 }
