@@ -37,7 +37,7 @@ SECOND_DISK = gray('"hung-disk", disk = 2', top="disks = 2")
 SLOW_DNS = gray('"slow-dns", delay = "200ms", lasts = true', '"kill"', nodes=3, top=NETWORK)
 KILL_IN_HANG = gray('"hung-disk", lasts = true').replace("}]", '}, { kind = "kill" }]')
 ROWS = {
-    "hung disk": (gray('"hung-disk"'), PASSED, STALLED),
+    "hung disk": (gray('"hung-disk"'), PASSED, f"(?s)(?=.*final crash: power cut).*{STALLED}"),
     "hung disk on FUSE": (gray('"hung-disk"', '"slow-disk"'), PASSED, f"(?s)FUSE.*{STALLED}"),
     "second disk": (SECOND_DISK.replace("{data}", "{data.2}"), PASSED, STALLED),
     "records elsewhere": (gray('"hung-disk"', variant="outside-data"), UNPROVEN, "did not reach"),

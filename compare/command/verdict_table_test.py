@@ -45,7 +45,8 @@ class Row:
 
 KILL_ROWS = [
     Row("dies-in-recovery", SAFETY, "n1 exited during recovery.*cannot replay", overrides=NO_READS),
-    Row("dies-in-recovery", PASSED, "not read back", (1,), (*NO_READS, "check.may_refuse=true")),
+    Row("dies-in-recovery", PASSED, "not read back", (1,),
+        (*NO_READS, "check.may_refuse=true", "check.final_crash=none")),
     Row("hangs-in-recovery", LIVENESS, "n1 did not finish its recovery", nodes=(1,),
         overrides=(*NO_READS, "check.recovery_timeout=4s"), is_timeout=True),
     Row("unreadable", LIVENESS, "could not be read to its end", (1,), NO_READS, is_timeout=True),
@@ -83,8 +84,13 @@ FINAL_CUT_ROWS = [
     Row("ack-before-sync", SAFETY, r"(?s)after the final crash.*records/\d-\d.log held", (1,),
         needs_final_crash=True),
     Row("no-directory-sync", PASSED, "final crash: power cut", (1,)),
-    Row("outside-data", PASSED, "not written to the nodes' data directories", (1,)),
-    Row("uses-attributes", PASSED, "again with check.final_crash=kill", (1,), NO_READS),
+    Row("ack-before-sync", SAFETY, "after the final crash", (1,), ("disk=64MiB",),
+        needs_final_crash=True),
+    Row("outside-data", UNPROVEN, "cannot show a missing sync.*store its records in", (1,),
+        needs_final_crash=True),
+    Row("outside-data", PASSED, "syncs were not checked", (1,), ("check.final_crash=kill",)),
+    Row("uses-attributes", UNPROVEN, "(?s)again with a final kill.*cannot show a missing sync",
+        (1,), NO_READS, needs_final_crash=True),
 ]
 POWER_LOSS_ROWS = [
     Row("ack-before-sync", SAFETY, r"records/0-\d.log held 1 of .*discarded 4 KiB"),

@@ -34,17 +34,28 @@ FinalCrashPlan feasible_crash(const EndingContext& context, const RunSoFar& run)
     using enum FinalCrashKind;
     const ProveRequest& request = context.request;
     const Nodes* nodes = context.system.nodes();
-    if (nodes == nullptr) return {kNone, "the harness started no process for the system"};
-    if (request.final_crash.kind == kNone) return request.final_crash;
+    const FinalCrashPlan& plan = request.final_crash;
+    if (plan.kind == kNone && !plan.limitation.empty()) return plan;
+    if (nodes == nullptr)
+        return plan.reduced_to(kNone, "the harness started no process for the system");
+    if (plan.kind == kNone) return plan;
     context.health.check_exits();
+    // A failed node fails the run, and so does an unreadable log unless a node may refuse to start.
     if (context.health.has_failure()) return {kNone, "a node had already failed"};
-    if (!has_intact_majority(context)) return {kNone, "no majority of the nodes was intact"};
-    if (!run.is_readable) return {kNone, "the log was already unreadable"};
-    if (request.final_crash.kind == kPowerLoss &&
+    if (!has_intact_majority(context))
+        return plan.reduced_to(kNone, "no majority of the nodes was intact");
+    if (!run.is_readable) {
+        return {kNone, "the log was already unreadable",
+                plan.needs_power_cut && request.scenario.check.may_refuse};
+    }
+    // Volumes exist only for disk limits, whose faults have already checked this.
+    if (plan.kind == kPowerLoss && request.disk != nullptr &&
         !check_records_on_disk(*request.disk, request.scenario.load, run.acknowledged,
-                               bytes_outside_data(*nodes)))
-        return {kKill, "the records were not written to the nodes' data directories"};
-    return request.final_crash;
+                               bytes_outside_data(*nodes))) {
+        return plan.reduced_to(kKill, "the records were not written to the nodes' data directories",
+                               "configure the system to store its records in {data}");
+    }
+    return plan;
 }
 
 // Returns true if searching and archiving the data is cheap enough to do in every run.
@@ -81,6 +92,8 @@ FinalCrashOutcome run_final_crash(const EndingContext& context, const RunSoFar& 
     context.history.final_crash({.kind = std::string(final_crash_name(plan.kind)),
                                  .limitation = plan.limitation,
                                  .at_ns = context.clock.monotonic_ns()});
+    if (const std::string why = why_syncs_are_unproven(plan); !why.empty())
+        context.history.note(why);
     if (plan.kind == FinalCrashKind::kNone) return {};
 
     FinalCrashOutcome outcome{.has_crashed = true};
@@ -97,6 +110,7 @@ FinalCrashOutcome run_final_crash(const EndingContext& context, const RunSoFar& 
         .random = random,
         .disk = request.disk,
         .start_timeout_ms = restart_timeout_ms(request.scenario, request.system),
+        .disks = request.disks,
         .power_cuts =
             plan.kind == FinalCrashKind::kPowerLoss && has_little_data(nodes) ? &recorder : nullptr,
         .fault_id = run.faults};

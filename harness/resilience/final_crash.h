@@ -30,7 +30,8 @@ struct RunSoFar {
 };
 
 // Crashes and restarts the running nodes, unless the system has already failed.  The history gets
-// the kind of the crash, and any failed restart.  The crash is not among its faults, so it changes
+// the kind of the crash, any failed restart, and a note if the run needs a power cut and has none.
+// The crash is not among its faults, so it changes
 // no recovery time or availability.  Call this on the thread that opened the system.
 FinalCrashOutcome run_final_crash(const EndingContext& context, const RunSoFar& run);
 

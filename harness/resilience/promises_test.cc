@@ -195,19 +195,35 @@ TEST(RecordFields, EachChangedFieldIsNamed) {
     EXPECT_TRUE(poll.has_log_append_time);
 }
 
-TEST(FinalCrash, FollowsTheDurabilityClassAndLeavesMeasurementsAlone) {
+TEST(FinalCrash, FollowsTheDurabilityClass) {
     ResilienceScenario scenario;
     const auto planned = [&] { return final_crash_name(plan_final_crash(scenario, {}).kind); };
-    EXPECT_EQ(planned(), "power-loss");
     scenario.check.availability.emplace();
-    EXPECT_EQ(planned(), "kill");
-    scenario.faults.push_back({.kind = FaultKind::kSlowDisk});
+    scenario.sample_every_ns = scenario.disk_bytes = 1;
+    scenario.faults = {{.kind = FaultKind::kCommand}, {.kind = FaultKind::kHungDisk}};
     EXPECT_EQ(planned(), "power-loss");
     EXPECT_EQ(disk_model_of(scenario), DiskModel::kExt4);
     scenario.load.durability = Durability::kOsInterval;
     EXPECT_EQ(planned(), "kill");
     scenario.check.expect = {"lost-write"};
     EXPECT_EQ(planned(), "none");
+}
+
+TEST(FinalCrash, OnlyTheScenarioCanWaiveThePowerCutOfASyncedClass) {
+    ResilienceScenario scenario;
+    SystemSpec existing;
+    existing.settings["address"] = "elsewhere";
+    const auto objection = [&] {
+        return why_syncs_are_unproven(plan_final_crash(scenario, existing));
+    };
+    EXPECT_THAT(objection(), HasSubstr("--set check.final_crash=none"));
+    scenario.check.final_crash = FinalCrashKind::kNone;
+    EXPECT_EQ(objection(), "");
+    EXPECT_THAT(plan_final_crash(scenario, existing).limitation,
+                HasSubstr("syncs were not checked"));
+    scenario.check.final_crash = FinalCrashKind::kAuto;
+    scenario.load.durability = Durability::kProcess;
+    EXPECT_EQ(objection(), "");
 }
 
 }  // namespace

@@ -69,11 +69,10 @@ public:
             if (needs_plain_disk(system, finished)) {
                 fmt::print(stderr,
                            "walrus-harness: {} uses a file operation that the simulated power cut "
-                           "does not support; running it again with check.final_crash=kill\n",
+                           "does not support; running it again with a final kill\n",
                            system.name);
-                std::vector<Override> overrides = task_.overrides;
-                overrides.emplace_back("check.final_crash=kill");
-                finished = run_system(system, overrides);
+                plain_disk_system_ = system.name;
+                finished = run_system(system, task_.overrides);
             }
             result_.runs.push_back(std::move(finished));
         }
@@ -162,6 +161,7 @@ private:
                      .seed = task_.scenario.seed,
                      .history = history,
                      .logs = workspace_.bundle() + "/logs"};
+        job.proof.needs_plain_disk = system.name == plain_disk_system_;
         const auto answer =
             jobs_.ask(job, workspace_.log_path(as_file_name(system.name) + ".log"),
                       worker_timeout_ms(task_.scenario, system, options_.child_slack_ms));
@@ -184,6 +184,7 @@ private:
     const Workspace workspace_;
     const ChildJobs jobs_;
     ProofResult result_;
+    std::string plain_disk_system_;  // The last system that could not run on FUSE.
 };
 
 }  // namespace

@@ -36,7 +36,7 @@ struct ProveRequest {
     DnsServer* dns = nullptr;    // Null unless the scenario has slow DNS.
     bool destroys_quorum = false;
     ObjectStoreProxy* object_store = nullptr;  // Null unless the scenario has an object store.
-    FinalCrashPlan final_crash = {};           // A power cut needs `disk`.
+    FinalCrashPlan final_crash = {};           // A power cut needs `disk`, or volumes in `disks`.
 };
 
 // Phases: warm-up, steady, fault (until every fault is healed), healed, final.  In the last one

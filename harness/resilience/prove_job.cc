@@ -80,9 +80,15 @@ Result<FinalCrashPlan> set_up_final_crash(const Registry& registry,
                                           const ResilienceScenario& scenario, const Job& job,
                                           Parts& parts) {
     const auto driver = registry.find(job.system.driver);
-    if (!driver || (*driver)->describe().level != Level::kServer) return FinalCrashPlan{};
     FinalCrashPlan plan = plan_final_crash(scenario, job.system);
+    if (!driver || (*driver)->describe().level != Level::kServer) return plan;
     if (plan.kind != FinalCrashKind::kPowerLoss || parts.disk) return plan;
+    if (parts.disks && parts.disks->has_volumes()) return plan;
+    if (job.proof.needs_plain_disk) {
+        return plan.reduced_to(FinalCrashKind::kKill,
+                               "the system uses a file operation that FUSE does not support",
+                               "turn off its use of O_TMPFILE and extended attributes");
+    }
     auto mounted = FaultDisk::mount(job.directory);
     if (mounted) {
         parts.disk = std::move(*mounted);
@@ -90,8 +96,9 @@ Result<FinalCrashPlan> set_up_final_crash(const Registry& registry,
         return plan;
     }
     if (scenario.check.final_crash == FinalCrashKind::kPowerLoss) return mounted.error();
-    return FinalCrashPlan{FinalCrashKind::kKill,
-                          "this host cannot inject one: " + mounted.error().message};
+    return plan.reduced_to(FinalCrashKind::kKill,
+                           "this host cannot inject one: " + mounted.error().message,
+                           "run on a host with FUSE");
 }
 
 // Creates the network and the name server, and adds them to `places`, which keep their disks.

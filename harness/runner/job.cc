@@ -25,6 +25,7 @@ WALRUS_JSON_KEYS(ProofOrder) {
     io("seed", v.seed);
     io("history", v.history);
     io("logs", v.logs);
+    io("needs_plain_disk", v.needs_plain_disk);
 }
 
 WALRUS_JSON_KEYS(Workers) {

@@ -41,6 +41,7 @@ struct ProofOrder {
     std::string history;            // Path of the file.
     std::string logs;               // Directory.
     std::string crash_points = {};  // A part of a crash point search, which replaces the run.
+    bool needs_plain_disk = false;  // The system has failed on FUSE in an earlier attempt.
 };
 
 // What the parent of a kTurns job writes for each turn, on a line of its own; each has an answer,

@@ -37,6 +37,7 @@ load = { partitions = 3, keys = 100, groups = 1, rate_per_s = 100, rebalance_eve
 phases = { steady = "100ms", fault = "0s", healed = "1s" }
 fault = [{ kind = "load-burst", factor = 20 }, { kind = "pause", duration = "2s" }]
 availability = { max_commit_gap = "60s", max_leader_changes = 0, max_elections = 10 }
+check.final_crash = "kill"
 """
 
 

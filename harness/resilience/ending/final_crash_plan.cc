@@ -5,39 +5,51 @@
 #include <algorithm>
 
 namespace walrus::harness {
+namespace {
+
+bool has_power_cuts(const ResilienceScenario& scenario) {
+    return std::ranges::any_of(scenario.faults, [](const FaultPlan& fault) {
+        return fault.kind == FaultKind::kPowerLoss || fault.kind == FaultKind::kEioOnSync;
+    });
+}
+
+}  // namespace
 
 FinalCrashPlan plan_final_crash(const ResilienceScenario& scenario, const SystemSpec& system) {
     using enum FinalCrashKind;
     const ResilienceCheck check = check_of(scenario.check, system.name);
-    if (system.settings.contains("address")) return {kNone, "the harness did not start the system"};
-    if (check.final_crash == kPowerLoss) return {kPowerLoss};
-    if (check.final_crash != kAuto)
-        return {check.final_crash,
-                fmt::format("check.final_crash is {}", final_crash_name(check.final_crash))};
-    // The scenario's own faults must cause that loss.
-    if (std::ranges::count(check.expect, "lost-write") > 0)
-        return {kNone, "the scenario expects lost records"};
     const Durability durability = durability_of(scenario, system);
-    if (durability < Durability::kDisk) {
-        return {
-            durability == Durability::kNone ? kNone : kKill,
-            fmt::format("durability class {} does not promise that", durability_name(durability))};
+    const bool is_only_sync_check = durability >= Durability::kDisk && !has_power_cuts(scenario);
+    const bool is_started = !system.settings.contains("address");
+    if (check.final_crash == kKill || check.final_crash == kNone) {
+        return {is_started ? check.final_crash : kNone,
+                fmt::format("{}check.final_crash is {}",
+                            is_only_sync_check ? "syncs were not checked, because " : "",
+                            final_crash_name(check.final_crash))};
     }
-    if (needs_fault_disk(scenario)) return {kPowerLoss};
-    if (check.availability || scenario.sample_every_ns > 0 ||
-        std::ranges::any_of(scenario.faults, limits_disk, &FaultPlan::kind))
-        return {kKill, "FUSE would change the measured times"};
-    if (scenario.disk_bytes > 0) return {kKill, "FUSE would change how the small disk fills up"};
-    if (std::ranges::count(scenario.faults, FaultKind::kCommand, &FaultPlan::kind) > 0)
-        return {kKill, "the fault commands may not work inside a private FUSE mount"};
-    return {kPowerLoss};
+    const bool expects_loss = std::ranges::count(check.expect, "lost-write") > 0;
+    const bool permits_loss = expects_loss || std::ranges::count(check.allow, "lost-write") > 0;
+    FinalCrashPlan cut{.kind = kPowerLoss, .needs_power_cut = is_only_sync_check && !permits_loss};
+    if (!is_started) return cut.reduced_to(kNone, "the harness did not start the system");
+    if (check.final_crash == kPowerLoss) return cut;
+    // The scenario's own faults must cause that loss.
+    if (expects_loss) return {kNone, "the scenario expects lost records"};
+    if (durability >= Durability::kDisk) return cut;
+    return {durability == Durability::kNone ? kNone : kKill,
+            fmt::format("durability class {} does not promise that", durability_name(durability))};
+}
+
+std::string why_syncs_are_unproven(const FinalCrashPlan& plan) {
+    if (!plan.needs_power_cut || plan.kind == FinalCrashKind::kPowerLoss) return "";
+    return fmt::format(
+        "the run cannot show a missing sync without a final power cut, and {}; {}{}accept "
+        "unchecked syncs with --set check.final_crash={}",
+        plan.limitation, plan.remedy, plan.remedy.empty() ? "" : ", or ",
+        final_crash_name(plan.kind));
 }
 
 DiskModel disk_model_of(const ResilienceScenario& scenario) {
-    const bool cuts_power = std::ranges::any_of(scenario.faults, [](const FaultPlan& fault) {
-        return fault.kind == FaultKind::kPowerLoss || fault.kind == FaultKind::kEioOnSync;
-    });
-    return cuts_power ? scenario.disk_model : DiskModel::kExt4;
+    return has_power_cuts(scenario) ? scenario.disk_model : DiskModel::kExt4;
 }
 
 }  // namespace walrus::harness

@@ -113,6 +113,19 @@ public:
     Result<std::string> inject_on(FaultDisk& disk) override { return cut_power(disk); }
 };
 
+// Cuts the power of a node whose disks are real ext4 volumes.
+class VolumePowerLossFault final : public SignalFault<SIGKILL> {
+public:
+    using SignalFault::SignalFault;
+    Result<std::string> inject() override {
+        const auto killed = SignalFault::inject();
+        if (!killed) return killed;
+        WALRUS_RETURN_IF_ERROR(tools_.disks->cut_power(node_));
+        WALRUS_RETURN_IF_ERROR(renew_boot_id(facts()));
+        return *killed + "; ext4 was shut down without a flush";
+    }
+};
+
 // What that sync was for is gone: the node may have acknowledged nothing that depends on it, then
 // or later, and it is brought back without it.
 class EioOnSyncFault final : public DiskFault {
@@ -182,6 +195,8 @@ Error records_are_elsewhere(std::uint64_t acknowledged, std::uint64_t written) {
 
 std::unique_ptr<Fault> make_disk_fault(const FaultPlan& plan, const FaultTools& tools,
                                        std::uint32_t node) {
+    if (plan.kind == FaultKind::kPowerLoss && tools.disks != nullptr && tools.disks->has_volumes())
+        return std::make_unique<VolumePowerLossFault>(tools, node);
     switch (plan.kind) {
         case FaultKind::kEioOnSync: return std::make_unique<EioOnSyncFault>(plan, tools, node);
         case FaultKind::kSlowDisk: return std::make_unique<SlowDiskFault>(plan, tools, node);

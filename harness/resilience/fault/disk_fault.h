@@ -8,7 +8,7 @@
 
 namespace walrus::harness {
 
-// For kPowerLoss, kEioOnSync and kSlowDisk.
+// For kPowerLoss, kEioOnSync and kSlowDisk.  kPowerLoss also works on the volumes of `tools.disks`.
 std::unique_ptr<Fault> make_disk_fault(const FaultPlan& plan, const FaultTools& tools,
                                        std::uint32_t node);
 

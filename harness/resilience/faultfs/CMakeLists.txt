@@ -6,7 +6,8 @@ walrus_room(harness_faultfs
   DEPS         walrus::base walrus::harness_driver walrus::harness_history walrus::harness_metrics
   PRIVATE_DEPS fmt::fmt walrus::harness_network
   LABEL        system
-  TESTS        disk_throttle_test.cc fault_disk_test.cc private_mounts_test.cc
+  TESTS        disk_throttle_test.cc fault_disk_test.cc node_disks_test.cc
+               private_mounts_test.cc
 )
 
 # --- walrus-faultfs: the file system itself ---

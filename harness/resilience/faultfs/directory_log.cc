@@ -158,6 +158,14 @@ void DirectoryLog::tree_synced(const std::string& below) {
     commit([&](const Change& change) { return change.is_inside(below); });
 }
 
+bool DirectoryLog::reclaim_space(dev_t device) {
+    const std::size_t before = changes_.size();
+    commit([&](const Change& change) {
+        return change.removed && change.to.directory->id.first == device;
+    });
+    return changes_.size() < before;
+}
+
 void DirectoryLog::commit(const std::function<bool(const Change&)>& is_selected) {
     // A change depends on earlier changes to its names, and on the creation of its directories.
     // The removal of a directory also depends on the changes that emptied it.

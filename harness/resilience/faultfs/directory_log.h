@@ -45,6 +45,9 @@ public:
     void journal_committed(const std::string& directory);
     void directory_synced(InodeId directory);
     void tree_synced(const std::string& below);
+    // Makes the removals on a file system durable, which frees their space.  Returns false if there
+    // was none.
+    bool reclaim_space(dev_t device);
     void cut(const PowerCut& plan, Random& random, PowerCutReport& report);
 
 private:

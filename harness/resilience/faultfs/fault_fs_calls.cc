@@ -239,7 +239,7 @@ public:
         if (const int error = save_range(file, offset, static_cast<size_t>(size))) return error;
         if (may_be_sparse() && mode == 0) return extend_file(file, offset + size);
         if (may_be_sparse() && mode == FALLOC_FL_KEEP_SIZE) return 0;
-        return errno_of(::fallocate(file, mode, offset, size));
+        return errno_of(with_space([&] { return ::fallocate(file, mode, offset, size); }));
     }
     int read(size_t size, off_t offset, fuse_file_info* info) {
         const FaultEffect effect = apply_rules(DiskOp::kRead, size);
@@ -261,7 +261,7 @@ public:
         const bool is_hole = size >= kUndoBlock && is_all_zeros({data, size}) && may_be_sparse() &&
                              write_hole(file, offset, static_cast<off_t>(size)) == 0;
         const ssize_t result =
-            is_hole ? static_cast<ssize_t>(size) : ::pwrite(file, data, size, offset);
+            is_hole ? static_cast<ssize_t>(size) : write_with_space(file, {data, size}, offset);
         if (result < 0) return errno;
         const auto written = static_cast<size_t>(result);
         fs_.written_bytes_[parent_of(inode_.path)] += written;
@@ -349,6 +349,23 @@ private:
     // Returns true if preallocation may leave holes, which keep the archives of a power cut small.
     // A disk of a limited size is another file system than the root, and must really fill up.
     bool may_be_sparse() const { return inode_.id.first == fs_.root_->id.first; }
+    // Repeats a call that found the disk full, if removed files still take space.  ext4 likewise
+    // commits its journal before it fails with ENOSPC.
+    template <class Call>
+    auto with_space(const Call& call) -> decltype(call()) {
+        const auto result = call();
+        if (result >= 0 || errno != ENOSPC) return result;
+        if (fs_.directories_.reclaim_space(inode_.id.first)) return call();
+        errno = ENOSPC;
+        return result;
+    }
+    // Calls pwrite(), and continues a short write with the space of removed files.
+    ssize_t write_with_space(int file, std::string_view data, off_t offset) {
+        const auto write = [&] { return ::pwrite(file, data.data(), data.size(), offset); };
+        const ssize_t written = with_space(write);
+        const bool is_short = written >= 0 && written < std::ssize(data);
+        return is_short && fs_.directories_.reclaim_space(inode_.id.first) ? write() : written;
+    }
     // Saves the durable content of a range that is about to change.
     int save_range(int file, off_t offset, size_t size) {
         return errno_of(

@@ -76,6 +76,12 @@ Status NodeDisks::throttle_with(FaultDisk& file_system) {
     return {};
 }
 
+Status NodeDisks::cut_power(std::uint32_t node) {
+    for (std::uint32_t disk = 0; disk < disks_per_node_; ++disk)
+        WALRUS_RETURN_IF_ERROR(disks_[index(node, disk)].volume->cut_power());
+    return {};
+}
+
 Status NodeDisks::check_alive() const {
     for (const Disk& disk : disks_) {
         if (disk.volume) WALRUS_RETURN_IF_ERROR(disk.volume->check_alive());

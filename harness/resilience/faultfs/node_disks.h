@@ -27,6 +27,8 @@ public:
     // Makes `file_system`, which must cover the directories, apply the limits to each system call.
     Status throttle_with(FaultDisk& file_system);
     bool has_volumes() const { return disks_.front().volume != nullptr; }
+    // Applies Volume::cut_power() to each disk of the node.  It requires has_volumes().
+    Status cut_power(std::uint32_t node);
     // Fails if a volume broke for a reason other than a fault.
     Status check_alive() const;
 

@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "harness/driver/program.h"
+#include "harness/metrics/paced_clock.h"
 #include "harness/resilience/faultfs/fault_disk.h"
 
 namespace walrus::harness {
@@ -130,6 +131,32 @@ Status Volume::mount() {
     // Kafka does not start with a foreign directory among its logs.
     ::rmdir((directory_ + "/lost+found").c_str());
     return {};
+}
+
+Status Volume::cut_power() {
+    constexpr unsigned long kShutdown = _IOR('X', 125, std::uint32_t);  // EXT4_IOC_SHUTDOWN
+    constexpr std::uint32_t kWithoutFlush = 2;  // EXT4_GOING_FLAGS_NOLOGFLUSH
+    constexpr std::uint64_t kReleaseTimeoutNs = 60'000'000'000;
+    constexpr std::uint64_t kReleasePollNs = 10'000'000;
+    // The loop device would detach itself with the mount.
+    auto device = open_file(device_path_, O_RDONLY);
+    if (!device) return std::move(device).error();
+    device_ = std::move(*device);
+    if (const auto root = open_file(directory_, O_RDONLY | O_DIRECTORY);
+        !root || ::ioctl(root->get(), kShutdown, &kWithoutFlush) != 0)
+        return root ? os_error("shut down the volume at", directory_, errno) : root.error();
+    if (::umount2(directory_.c_str(), MNT_DETACH) != 0)
+        return os_error("unmount the volume at", directory_, errno);
+    is_mounted_ = false;
+    // The old file system and its page cache last until the kernel has closed its last file.
+    const bool is_released = machine_clock().poll_until(kReleaseTimeoutNs, kReleasePollNs, [&] {
+        return static_cast<bool>(open_file(device_path_, O_RDONLY | O_EXCL));
+    });
+    if (is_released) return mount();
+    return Error{Errc::kTimeout,
+                 fmt::format("cannot cut the power of the volume at {}, because a process still "
+                             "uses it; stop the processes that outlive their node",
+                             directory_)};
 }
 
 Status Volume::check_alive() const {

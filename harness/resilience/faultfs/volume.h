@@ -35,6 +35,9 @@ public:
     // Mounts the empty file system.  The calling thread must have entered private mounts.  Create
     // all volumes first, because the server of a later volume would keep this mount alive.
     Status mount();
+    // Discards everything that ext4 has not sent to the device, and mounts the volume again.  The
+    // processes that use the volume must have been killed.
+    Status cut_power();
     // Fails if the server has exited, after which every request fails.
     Status check_alive() const;
 
