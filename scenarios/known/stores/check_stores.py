@@ -53,6 +53,8 @@ STORES: dict[str, list[Defect]] = {
     "sqlite-wal-full": [],
     "sqlite-delete-extra": [],
 }
+# A control passes only after one state of each kind, and RocksDB has about 470 kinds.
+MIN_STATES = {"rocksdb": 550}
 
 
 def install(store: str, work: Path) -> None:
@@ -117,7 +119,9 @@ def main() -> int:
                         help="directory for the stores and the reports (default: %(default)s)")
     parser.add_argument("--for", dest="duration", default="5m",
                         help="time limit for each store (default: %(default)s)")
-    parser.add_argument("--states", help="maximum number of states for each store (default: all)")
+    parser.add_argument("--states", type=int,
+                        help="maximum number of states for each store (default: all); rocksdb "
+                             f"gets at least {MIN_STATES['rocksdb']}")
     parser.add_argument("--seed", default="1", help="seed of the search (default: %(default)s)")
     parser.add_argument("--shard", type=shard, default="1/1", metavar="K/N",
                         help="explore only the Kth of N parts of the stores")
@@ -137,11 +141,11 @@ def main() -> int:
     (work / "python3").symlink_to(interpreter)
     os.environ.update(PATH=f"{work}:{os.environ['PATH']}", PYTHONPATH=f"{work}/python",
                       NODE_PATH=f"{work}/node_modules", CGO_ENABLED="0")
-    options = ["--for", arguments.duration, "--seed", arguments.seed]
-    if arguments.states:
-        options += ["--states", arguments.states]
     results = []
     for store in stores:
+        options = ["--for", arguments.duration, "--seed", arguments.seed]
+        if arguments.states:
+            options += ["--states", str(max(arguments.states, MIN_STATES.get(store, 0)))]
         try:
             install(store, work)
         except (OSError, subprocess.CalledProcessError) as error:
