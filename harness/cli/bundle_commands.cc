@@ -186,11 +186,11 @@ Status reject_other_output(const std::filesystem::path& directory) {
     constexpr std::string_view kExplore = "the output directory of explore";
     advise("gate.json", "the output directory of gate", "For the results, read comment.md or");
     advise("crash-points.html", kExplore, "For the report, open");
-    advise("finding-1", kExplore, "To replay a finding: walrus-harness explore --replay");
+    advise("finding-1", kExplore, "To replay a finding: walrus-harness replay");
     advise("failure.toml", kExplore, "To reproduce the failure: walrus-harness run");
     if (has("state.json") && has("calls.txt")) {
         what = "a finding of explore";
-        advice.push_back("To replay it: walrus-harness explore --replay " + directory.string());
+        advice.push_back("To replay it: walrus-harness replay " + directory.string());
     }
     std::set<std::string> bundles;
     for (const auto& entry : std::filesystem::directory_iterator(directory, ignored)) {

@@ -16,6 +16,7 @@
 #include "harness/cli/gate_command.h"
 #include "harness/cli/history_command.h"
 #include "harness/cli/prover.h"
+#include "harness/cli/replay_command.h"
 #include "harness/cli/tool_commands.h"
 #include "harness/driver/secrets.h"
 #include "harness/driver/settings.h"
@@ -37,6 +38,7 @@ Examples:
   walrus-harness run scenarios/known
   walrus-harness explore scenarios/resilience/cluster-transactions.toml --for 10m
   walrus-harness check-driver scenarios/drivers/redis.toml
+  walrus-harness replay BUNDLE
   walrus-harness judge BUNDLE
   walrus-harness verify BUNDLE
   walrus-harness compare --threshold 5% OLD_BUNDLE NEW_BUNDLE
@@ -280,6 +282,7 @@ int run_command_line(int argc, char** argv, const Registry& registry, Prover* pr
     BenchCommand bench(app, run.command_line, quiet);
     add_run(app, run, quiet);
     ExploreCommand explore(app, run.command_line, quiet);
+    ReplayCommands replay(app, run.command_line, quiet);
     const CheckDriverCommand check_driver(app);
     ToolCommands tools(app);
     app.add_subcommand("list", "List the drivers in this build")->footer(kListExamples);
@@ -313,6 +316,7 @@ int run_command_line(int argc, char** argv, const Registry& registry, Prover* pr
         if (app.got_subcommand("run")) return run_command(run, registry, prover, terminal);
         if (app.got_subcommand("bench")) return bench.run(registry, terminal);
         if (app.got_subcommand("explore")) return explore.run(registry, prover, terminal);
+        if (app.got_subcommand("replay")) return replay.run(registry, prover, terminal);
         if (app.got_subcommand("check-driver")) return check_driver.run(registry, terminal.output);
         if (app.got_subcommand("worker")) return tools.run_worker(registry);
         if (app.got_subcommand("fetch")) return tools.run_fetch(registry, terminal.output);

@@ -35,6 +35,7 @@
 #include "harness/runner/runner.h"
 #include "harness/scenario/driver_file.h"
 #include "harness/scenario/resilience.h"
+#include "harness/scenario/saved_scenario.h"
 #include "harness/scenario/scale.h"
 #include "harness/worker/worker.h"
 #include "walrus/base/random.h"
@@ -184,7 +185,7 @@ Status check_workers_can_run(const Scenario& scenario) {
 
 // Runs and reports one benchmark, and stores its result and its report's path in `finished`.
 ExitCode run_one(const RunArguments& arguments, const Scenario& scenario, const Registry& registry,
-                 const Terminal& terminal, FinishedRun& finished, Prover* prover = nullptr) {
+                 const Terminal& terminal, FinishedRun& finished, Prover* prover) {
     std::optional<BundleClaim> claim;
     auto options = options_of(arguments, scenario.name, scenario.seed, claim);
     Status usable = options ? Status() : options.error();
@@ -223,6 +224,8 @@ ExitCode run_one(const RunArguments& arguments, const Scenario& scenario, const 
     } else {
         fmt::print("{}", render_tables(*result, lines));
     }
+    if (const Status saved = save_benchmark_files(scenario, options->bundle_directory); !saved)
+        complain(saved.error());
     const Status reported = write_report(options->bundle_directory);
     finished.result = *result;
     if (reported) finished.report_path = options->bundle_directory + "/report.html";
@@ -289,6 +292,7 @@ Result<Task> load_task(const RunArguments& arguments, const std::string& path, D
     }
     auto proof = load_resilience(path, overrides);
     if (!proof) return std::move(proof).error();
+    WALRUS_RETURN_IF_ERROR(check_secrets_supplied(*proof));
     if (arguments.seed) proof->scenario.seed = *arguments.seed;
     if (const Status runnable = check_against(proof->scenario, registry); !runnable) {
         // A scenario with faults is meant for `run`, because `explore` ignores them.
@@ -479,9 +483,13 @@ ExitCode exit_code_of_signal() {
 }
 
 ExitCode run_benchmark(const RunArguments& arguments, const Scenario& scenario,
-                       const Registry& registry, const Terminal& terminal) {
+                       const Registry& registry, const Terminal& terminal, Prover* prover) {
     FinishedRun finished;
-    return run_one(arguments, scenario, registry, terminal, finished);
+    return run_one(arguments, scenario, registry, terminal, finished, prover);
+}
+
+ExitCode benchmark_exit_code(const RunResult& result) {
+    return verdict_of(result, summarise(result));
 }
 
 Error no_prover() {
@@ -545,30 +553,6 @@ ExitCode run_command(const RunArguments& given, const Registry& registry, Prover
     if (told) return worst;
     complain(told.error());
     return worse(worst, ExitCode::kFailure);
-}
-
-ExitCode list_command(const Registry& registry, Output output) {
-    if (output == Output::kJson) {
-        nlohmann::json drivers = nlohmann::json::array();
-        for (const auto& [name, driver] : registry.drivers()) {
-            const Description about = driver->describe();
-            drivers.push_back(
-                {{"name", name}, {"version", about.version}, {"summary", about.summary}});
-        }
-        fmt::print("{}\n",
-                   nlohmann::json{{"drivers", drivers}, {"absent", registry.absent()}}.dump(1));
-        return ExitCode::kOk;
-    }
-    std::vector<std::vector<std::string>> rows = {{"driver", "version", "description"}};
-    for (const auto& [name, driver] : registry.drivers()) {
-        const Description about = driver->describe();
-        rows.push_back({name, about.version, about.summary});
-    }
-    for (const auto& [name, reason] : registry.absent()) {
-        rows.push_back({name, "-", "not in this build: " + reason});
-    }
-    fmt::print("{}", align_columns(rows, 3));
-    return ExitCode::kOk;
 }
 
 ExitCode validate_command(const RunArguments& arguments, const Registry& registry, Output output) {

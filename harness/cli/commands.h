@@ -12,6 +12,8 @@
 
 namespace walrus::harness {
 
+struct RunResult;  // harness/report/result.h
+
 // Results on stdout as text for people or as JSON for programs; everything else on stderr.
 enum class Output { kText, kJson };
 
@@ -56,7 +58,10 @@ ExitCode run_command(const RunArguments& arguments, const Registry& registry, Pr
                      const Terminal& terminal);
 // Runs one benchmark scenario that has been checked, and prints and saves its results.
 ExitCode run_benchmark(const RunArguments& arguments, const Scenario& scenario,
-                       const Registry& registry, const Terminal& terminal);
+                       const Registry& registry, const Terminal& terminal,
+                       Prover* prover = nullptr);
+// Returns the exit code that a benchmark with this result has.
+ExitCode benchmark_exit_code(const RunResult& result);
 ExitCode list_command(const Registry& registry, Output output);
 ExitCode validate_command(const RunArguments& arguments, const Registry& registry, Output output);
 

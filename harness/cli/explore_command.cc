@@ -13,6 +13,9 @@
 #include "harness/metrics/paced_clock.h"
 #include "harness/runner/child_process.h"
 #include "harness/scenario/driver_file.h"
+#include "harness/scenario/saved_scenario.h"
+#include "harness/scenario/scenario_files.h"
+#include "harness/scenario/toml_text.h"
 
 namespace walrus::harness {
 namespace {
@@ -23,7 +26,6 @@ Examples:
   walrus-harness explore mine.toml --faults kill,power-loss --seed 7
   walrus-harness explore scenarios/drivers/kill.toml --driver-file my-system.toml
   walrus-harness explore --driver-file my-store.toml --only crash-points --disk-model ext4
-  walrus-harness explore --replay found/finding-1
 
 The scenario supplies the system and the load. Its own faults and limits are ignored.
 
@@ -146,9 +148,9 @@ void ExploreCommand::add_crash_point_options(CLI::App& explore) {
                     "Maximum number of crash states to check (default: no limit)")
         ->check(CLI::Range(std::int64_t{1}, INT64_MAX));
     explore
-        .add_option(
-            "--replay", limits_.replay,
-            "Start the system on the disk state in this directory of a finding, and check it")
+        .add_option("--replay", limits_.replay,
+                    "Check the disk state of this finding as 'replay' does, but with the original "
+                    "scripts instead of the finding's copies")
         ->check(CLI::ExistingDirectory)
         ->excludes("--only");
 }
@@ -163,7 +165,13 @@ Result<ProofTask> ExploreCommand::prepare(const Registry& registry) {
     limits_.shrink_ns = *shrink_ns;
     limits_.seed = seed_.value_or(SystemRandom().below(1'000'000'000));
     options_.executable = std::filesystem::read_symlink("/proc/self/exe");
-    if (scenario_.empty() && !limits_.replay.empty()) scenario_ = limits_.replay + "/scenario.toml";
+    if (scenario_.empty() && !limits_.replay.empty()) {
+        scenario_ = limits_.replay + "/scenario.toml";
+        const auto files = read_files_record(limits_.replay);
+        if (!files) return files.error();
+        if (std::error_code error; *files && std::filesystem::exists((*files)->original, error))
+            overrides_.insert(overrides_.begin(), "directory=" + toml_string((*files)->original));
+    }
     if (scenario_.empty() && driver_file_.empty())
         return Error{Errc::kInvalidArgument, "explore needs a scenario, --driver-file or --replay"};
     if (!disk_model_.empty()) overrides_.push_back("disk_model=" + disk_model_);
@@ -172,6 +180,7 @@ Result<ProofTask> ExploreCommand::prepare(const Registry& registry) {
         overrides_.insert(overrides_.begin(), replace_systems_with(driver_file_));
     auto task = load_explored(scenario_, overrides_);
     if (!task) return task;
+    WALRUS_RETURN_IF_ERROR(check_secrets_supplied(*task));
     const Status usable = limits_.only == "schedules" ? check_against(task->scenario, registry)
                                                       : check_explorable(task->scenario, registry);
     if (usable) return task;

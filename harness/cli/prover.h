@@ -114,6 +114,12 @@ public:
     virtual ExitCode explore(const ProofTask& task, const ExploreOptions& limits,
                              const Registry& registry, const RunOptions& options,
                              const Terminal& terminal) = 0;
+    // Returns the names of the systems that ran for a bundle.  Fails if there are none.
+    virtual Result<std::vector<std::string>> recorded_systems(const std::string& bundle) = 0;
+    // Runs the scenario of `bundle` again, and prints whether the outcomes are the recorded ones.
+    virtual ExitCode replay(const ProofTask& task, const std::string& bundle,
+                            const Registry& registry, const RunOptions& options,
+                            const Terminal& terminal) = 0;
     // Fails, and says what to do, if this user cannot inject the fault on this host.
     virtual Status check_can_inject(FaultKind kind) = 0;
     // Returns the function that sets up a benchmark's named conditions.

@@ -188,7 +188,7 @@ class Advice(FileCase):
         (self.work / "finding-1").mkdir()
         for subcommand in ("report", "verify"):
             output = harness(subcommand, self.work)
-            for advice in ("directory of explore", str(page), f"--replay {self.work}/finding-1"):
+            for advice in ("directory of explore", str(page), f" replay {self.work}/finding-1"):
                 self.assertIn(advice, output)
 
 

@@ -4,6 +4,7 @@ walrus_room(harness_driver
           streams.h transient_clients.h command_template.h ports.h process_tree.h
           supervised_process.h preallocation.h disk_model.h
           leadership.h parallel.h share_group.h steps.h operator_client.h private_directory.h
+          shell_word.h
   SOURCES driver.cc external_cluster.cc file_descriptor.cc file_driver.cc null_driver.cc program.cc
           secrets.cc settings.cc shipped_files.cc command_template.cc ports.cc process_tree.cc
           supervised_process.cc private_directory.cc

@@ -105,7 +105,9 @@ Result<ResilienceScenario> scenario_of_bundle(const std::string& bundle) {
     const auto text = read_whole_file(bundle + "/scenario.toml");
     if (!text) return text.error();
     try {
-        const auto overrides = document->at("overrides").get<std::vector<Override>>();
+        std::vector<Override> overrides;
+        if (!document->value("overrides_are_applied", false))
+            document->at("overrides").get_to(overrides);
         return parse_resilience(*text, bundle + "/scenario.toml", overrides);
     } catch (const json::exception& error) {
         return Error{Errc::kCorruption, fmt::format("{}/result.json: {}", bundle, error.what())};

@@ -1,7 +1,8 @@
 // The bundle of a resilience scenario, and judging it again.
 //
 //   result.json               who, where, when, and the judgement of every run
-//   scenario.toml             as its file was, with secrets masked; overrides are in result.json
+//   scenario.toml             as it ran, with overrides and driver files applied and secrets masked
+//   files/, files.json        copies of the files that its commands name
 //   histories/<system>.jsonl  what happened: everything else follows from it
 //   logs/                     of the servers and of the child processes
 //   disks/<system>/           the data directories around each power cut, if the run has anomalies

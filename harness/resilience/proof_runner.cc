@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "harness/driver/file_descriptor.h"
-#include "harness/driver/secrets.h"
 #include "harness/metrics/machine.h"
 #include "harness/resilience/ending/final_crash_plan.h"
 #include "harness/resilience/fault/command_fault.h"
@@ -21,9 +20,8 @@
 #include "harness/runner/run_identity.h"
 #include "harness/runner/topic_cleanup.h"
 #include "harness/runner/workspace.h"
-#include "harness/scenario/driver_file.h"
 #include "harness/scenario/resilience_secrets.h"
-#include "harness/scenario/toml_text.h"
+#include "harness/scenario/saved_scenario.h"
 #include "walrus/base/version.h"
 
 namespace walrus::harness {
@@ -49,8 +47,9 @@ public:
         result_.title = task_.scenario.title;
         const std::string begun = utc_now();
         WALRUS_RETURN_IF_ERROR(make_directories(workspace_.bundle() + "/histories"));
-        WALRUS_RETURN_IF_ERROR(write_whole_file(workspace_.bundle() + "/scenario.toml",
-                                                mask_scenario_text(task_.text)));
+        WALRUS_RETURN_IF_ERROR(save_scenario(
+            task_, workspace_.bundle() + "/scenario.toml",
+            "The scenario of this bundle as it ran. To repeat it: walrus-harness replay BUNDLE"));
         for (const SystemSpec& system : task_.scenario.systems) {
             if (noted_signal() != 0) break;
             if (const Status present = check_parts(system); !present) {
@@ -85,7 +84,8 @@ public:
                               {"seed", task_.scenario.seed},
                               {"harness", std::string(build_commit())}}},
                             {"host", machine_facts(workspace_.data())},
-                            {"overrides", mask_overrides(task_.overrides)}};
+                            {"overrides", mask_overrides(task_.overrides)},
+                            {"overrides_are_applied", true}};
         workspace_.close();
         WALRUS_RETURN_IF_ERROR(write_proof(workspace_.bundle(), result_, about));
         return std::move(result_);
@@ -139,15 +139,7 @@ private:
     }
 
     Status run_child(const SystemSpec& system, const std::string& history,
-                     const std::vector<Override>& overrides) {
-        if (system.driver == kCommandDriver) {
-            // The scenario only names the driver file, so the bundle gets its settings.
-            SystemSpec masked = system;
-            masked.settings = mask_secrets(system.settings);
-            WALRUS_RETURN_IF_ERROR(write_whole_file(
-                fmt::format("{}/driver-{}.toml", workspace_.bundle(), as_file_name(system.name)),
-                system_toml(masked)));
-        }
+                     std::vector<Override> overrides) {
         const auto directory = workspace_.make_directory(as_file_name(system.name));
         if (!directory) return directory.error();
         Job job;
@@ -156,8 +148,12 @@ private:
         job.system = system;
         job.row.durability = durability_of(task_.scenario, system);
         job.run_id = random_.next() >> (64 - kRunIdBits);
+        // The child runs the fault commands beside its scenario, so it gets a path in that
+        // directory.
+        const std::filesystem::path file = std::filesystem::path(task_.scenario.path).filename();
+        overrides.emplace_back("directory=.");
         job.proof = {.text = task_.text,
-                     .path = task_.scenario.path,
+                     .path = task_.scenario.directory / file,
                      .overrides = overrides,
                      .seed = task_.scenario.seed,
                      .history = history,

@@ -41,12 +41,18 @@ Result<SystemSpec> load_driver_file(const std::string& path) {
     return system;
 }
 
-Status merge_driver_files(std::vector<SystemSpec>& systems, const std::string& scenario_path) {
+Status merge_driver_files(std::vector<SystemSpec>& systems, const std::string& scenario_path,
+                          const std::string& directory) {
+    const std::filesystem::path own = std::filesystem::path(scenario_path).parent_path();
+    const std::filesystem::path base = directory.empty() ? own : std::filesystem::path(directory);
     for (SystemSpec& system : systems) {
         if (system.driver != kCommandDriver) continue;
+        // Without the key `directory`, a relative driver_dir starts at the working directory.
+        if (const auto given = system.settings.find("driver_dir");
+            given != system.settings.end() && base != own)
+            given->second = (base / given->second).lexically_normal();
         if (const auto file = system.settings.find("file"); file != system.settings.end()) {
-            const std::string beside =
-                std::filesystem::path(scenario_path).parent_path() / file->second;
+            const std::string beside = base / file->second;
             std::error_code error;
             auto shared = load_driver_file(
                 std::filesystem::exists(beside, error) ? beside : find_shipped_file(file->second));
@@ -58,7 +64,7 @@ Status merge_driver_files(std::vector<SystemSpec>& systems, const std::string& s
             system.settings.erase(file);
             system.settings.merge(shared->settings);
         }
-        system.settings.try_emplace("driver_dir", directory_of(scenario_path));
+        system.settings.try_emplace("driver_dir", directory_of(base / "scenario.toml"));
     }
     return {};
 }

@@ -21,7 +21,9 @@ inline bool has_kafka_client(const SystemSpec& system) {
 
 // Completes the settings of each system with the driver "command": it adds those of the driver file
 // that the setting `file` names, and the setting driver_dir.  The system's own settings win.
-Status merge_driver_files(std::vector<SystemSpec>& systems, const std::string& scenario_path);
+// `directory` takes the place of the scenario's own directory unless it is empty.
+Status merge_driver_files(std::vector<SystemSpec>& systems, const std::string& scenario_path,
+                          const std::string& directory = "");
 
 // Returns the override that replaces all systems of a scenario with the driver file's system.
 Override replace_systems_with(const std::string& driver_path);

@@ -263,6 +263,8 @@ struct ResilienceScenario {
     std::uint32_t disks = 1;            // The number of disks of each node.
     std::uint64_t sample_every_ns = 0;  // The interval for sampling the brokers.  0 means never.
     std::string path = {};
+    // Relative paths start here, and fault commands run here.  It is "" for the working directory.
+    std::string directory = {};
     std::string fault_title = {};  // The scenario's column in the table of losses.
     std::map<std::string, SystemDetails> system_details = {};  // By the system's name.
     bool has_object_store = false;

@@ -1,13 +1,12 @@
 #include "harness/scenario/resilience_secrets.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <optional>
-#include <sstream>
 
 #include "harness/driver/secrets.h"
 #include "harness/scenario/scenario_parts.h"
+#include "harness/scenario/toml_document.h"
 
 namespace walrus::harness {
 namespace {
@@ -43,25 +42,6 @@ bool mask_below(toml::node& node, const std::string& name) {
     return changed || !masked.empty();
 }
 
-// Returns `node` as a TOML value, with inline tables.
-std::string inline_toml(const toml::node& node) {
-    std::vector<std::string> parts;
-    if (const toml::table* table = node.as_table()) {
-        for (const auto& [key, child] : *table) {
-            const toml::value<std::string> name(std::string(key.str()));
-            parts.push_back(fmt::format("{} = {}", inline_toml(name), inline_toml(child)));
-        }
-        return fmt::format("{{ {} }}", fmt::join(parts, ", "));
-    }
-    if (const toml::array* array = node.as_array()) {
-        for (const toml::node& element : *array) parts.push_back(inline_toml(element));
-        return fmt::format("[{}]", fmt::join(parts, ", "));
-    }
-    std::ostringstream text;
-    text << toml::toml_formatter(node, toml::format_flags::none);
-    return text.str();
-}
-
 Override mask_override(const Override& change) {
     const std::size_t equals = change.find('=');
     if (equals == std::string::npos) return change;
@@ -79,9 +59,7 @@ Override mask_override(const Override& change) {
 std::string mask_scenario_text(const std::string& text) {
     auto root = parse_toml(text, "", {});
     if (!root || !mask_below(*root, "")) return text;
-    std::ostringstream masked;
-    masked << "# Secrets were removed from this copy of the scenario.\n" << *root << '\n';
-    return masked.str();
+    return "# Secrets were removed from this copy of the scenario.\n" + document_text(*root);
 }
 
 std::vector<Override> mask_overrides(std::vector<Override> overrides) {

@@ -317,6 +317,10 @@ ResilienceScenario read_resilience(const toml::table& root, const std::string& p
     scenario.name = table.required_text("name");
     scenario.title = table.text("title", scenario.name);
     scenario.seed = table.count("seed", scenario.seed, 0, INT64_MAX);
+    scenario.directory = std::filesystem::path(path).parent_path();
+    if (table.has("directory"))
+        scenario.directory =
+            std::filesystem::path(scenario.directory) / table.text("directory", "");
     scenario.network = enumerator(table, "network", scenario.network, kNetworks, network_name);
     scenario.disk_model =
         enumerator(table, "disk_model", scenario.disk_model, kDiskModels, disk_model_name);
@@ -335,7 +339,9 @@ ResilienceScenario read_resilience(const toml::table& root, const std::string& p
                  });
     read_load(table.table("load"), key_as_written(root, "load"), scenario.load, scenario.phases,
               problems);
-    scenario.load.stream.payload_file = find_payload_file(scenario.load.stream.payload_file, path);
+    scenario.load.stream.payload_file =
+        find_payload_file(scenario.load.stream.payload_file,
+                          std::filesystem::path(scenario.directory) / "scenario.toml");
     read_churn(table.table("churn"), scenario.load.churn, problems);
     read_operator(table.table("operator"), scenario.load.operator_plan, problems);
     read_phases(table.table("phases"), scenario.phases, problems);
@@ -472,7 +478,7 @@ Result<ProofTask> load_resilience(const std::string& path, const std::vector<Ove
     if (!text) return std::move(text).error();
     auto scenario = parse_resilience(*text, path, overrides);
     if (!scenario) return std::move(scenario).error();
-    WALRUS_RETURN_IF_ERROR(merge_driver_files(scenario->systems, path));
+    WALRUS_RETURN_IF_ERROR(merge_driver_files(scenario->systems, path, scenario->directory));
     return ProofTask{
         .scenario = std::move(*scenario), .text = std::move(*text), .overrides = overrides};
 }

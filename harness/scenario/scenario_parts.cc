@@ -19,8 +19,12 @@ void set_value(toml::node& node, std::string_view path, const toml::node& value,
     const bool last = segment.size() == path.size();
     const std::string_view rest = last ? "" : path.substr(segment.size() + 1);
     if (toml::table* table = node.as_table()) {
-        const std::string key(has_aliases ? key_as_written(*table, segment) : segment);
-        if (last) {
+        // The name of a setting can have dots, as in "client.sasl.password" = "x".
+        const bool is_whole_name = !has_aliases && table->contains(path);
+        const std::string key(is_whole_name ? path
+                              : has_aliases ? key_as_written(*table, segment)
+                                            : segment);
+        if (last || is_whole_name) {
             table->insert_or_assign(key, value);
             found = true;
             return;

@@ -8,6 +8,10 @@ std::string toml_string(std::string_view text) {
     std::string quoted = "\"";
     for (const char c : text) {
         const auto code = static_cast<unsigned char>(c);
+        if (c == '\n') {
+            quoted += "\\n";
+            continue;
+        }
         if (c == '"' || c == '\\') quoted += '\\';
         quoted += code < ' ' || code == 0x7f ? fmt::format("\\u{:04x}", code) : std::string(1, c);
     }

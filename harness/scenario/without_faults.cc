@@ -1,29 +1,24 @@
 #include "harness/scenario/without_faults.h"
 
 #include <algorithm>
-#include <filesystem>
-#include <sstream>
 
-#include "harness/scenario/driver_file.h"
+#include "harness/scenario/saved_scenario.h"
+#include "harness/scenario/scenario_files.h"
 #include "harness/scenario/scenario_parts.h"
+#include "harness/scenario/toml_document.h"
 #include "harness/scenario/toml_text.h"
 
 namespace walrus::harness {
 
 Result<std::string> scenario_without_faults(const ProofTask& task, const SystemSpec& system) {
     const ResilienceScenario& scenario = task.scenario;
-    std::vector<Override> overrides = task.overrides;
+    auto resolved = resolved_scenario_text(task);
+    if (!resolved) return resolved;
+    std::vector<Override> overrides;
     overrides.emplace_back("phases.fault=1s");
     overrides.push_back("load.durability=" +
                         std::string(durability_name(durability_of(scenario, system))));
-    std::error_code error;
-    if (!scenario.load.stream.payload_file.empty()) {
-        overrides.push_back(
-            "load.payload_file=" +
-            toml_string(
-                std::filesystem::absolute(scenario.load.stream.payload_file, error).string()));
-    }
-    auto root = parse_toml(task.text, scenario.path, overrides);
+    auto root = parse_toml(*resolved, scenario.path, overrides);
     if (!root) return std::move(root).error();
     for (const char* key : {"availability", "fault", "fault_title", "operator", "sample_every",
                             "seed", "system", "title"}) {
@@ -48,13 +43,8 @@ Result<std::string> scenario_without_faults(const ProofTask& task, const SystemS
         kept.insert("may_refuse", true);
     root->insert_or_assign("check", std::move(kept));
     SystemSpec located = system;
-    if (system.driver == kCommandDriver) {
-        std::string& directory = located.settings["driver_dir"];
-        directory = std::filesystem::absolute(directory, error).lexically_normal();
-    }
-    std::ostringstream text;
-    text << toml::toml_formatter(*root, toml::format_flags::none) << "\n" << system_toml(located);
-    return text.str();
+    located.settings = with_absolute_paths(system.settings);
+    return document_text(*root) + system_toml(located);
 }
 
 }  // namespace walrus::harness

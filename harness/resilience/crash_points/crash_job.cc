@@ -5,11 +5,11 @@
 #include <sys/stat.h>
 
 #include <algorithm>
-#include <cctype>
 #include <filesystem>
 #include <tuple>
 
 #include "harness/driver/external_cluster.h"
+#include "harness/driver/shell_word.h"
 #include "harness/metrics/paced_clock.h"
 #include "harness/resilience/fault/data_fault.h"
 #include "harness/runner/child_process.h"
@@ -66,16 +66,6 @@ struct SavedState {
 };
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(SavedState, seed, max_record_bytes, topics, acknowledged,
                                    next_record, creates_topic)
-
-std::string quoted_for_shell(const std::string& word) {
-    const auto is_plain = [](unsigned char c) {
-        return std::isalnum(c) != 0 || c == '/' || c == '-' || c == '_' || c == '.';
-    };
-    if (std::ranges::all_of(word, is_plain)) return word;
-    std::string quoted = "'";
-    for (const char c : word) quoted += c == '\'' ? "'\\''" : std::string(1, c);
-    return quoted + "'";
-}
 
 Status send_crash_result(char mark, const CrashSearchResult& result) {
     return write_all(
@@ -158,7 +148,7 @@ CrashSearch::Listener make_listener(const Job& job, const CrashOrder& order) {
     listener.on_finding = [&](std::size_t index, CrashFinding& finding, const CrashState& state,
                               const Recording& failed) {
         finding.directory = fmt::format("{}/finding-{}", order.output, index + 1);
-        finding.replay = "walrus-harness explore --replay " + quoted_for_shell(finding.directory);
+        finding.replay = "walrus-harness replay " + quoted_for_shell(finding.directory);
         return save_finding(job, order, finding.directory, state, failed);
     };
     return listener;

@@ -13,6 +13,7 @@
 #include "harness/runner/child_process.h"
 #include "harness/runner/workspace.h"
 #include "harness/scenario/resilience_secrets.h"
+#include "harness/scenario/saved_scenario.h"
 
 namespace walrus::harness {
 namespace {
@@ -92,6 +93,21 @@ Result<CrashSearchResult> run_crash_job(const CrashStage& stage, const Job& job,
     }
 }
 
+// Completes the directory of each finding, so that it can be replayed on another host.
+Status save_finding_files(const CrashStage& stage, const CrashSearchResult& result) {
+    auto scenario = parse_resilience(stage.scenario_text, stage.scenario.path);
+    if (!scenario) return std::move(scenario).error();
+    const ProofTask task{std::move(*scenario), stage.scenario_text, {}};
+    for (const CrashFinding& finding : result.findings) {
+        WALRUS_RETURN_IF_ERROR(save_scenario(task, finding.directory + "/scenario.toml",
+                                             "The system of this finding. To start it on the saved "
+                                             "state: walrus-harness replay FINDING"));
+        WALRUS_RETURN_IF_ERROR(
+            write_whole_file(finding.directory + "/symptom.txt", finding.symptom + "\n"));
+    }
+    return {};
+}
+
 }  // namespace
 
 std::string CrashStage::why_inapplicable() const {
@@ -108,7 +124,7 @@ std::string CrashStage::why_inapplicable() const {
 Result<CrashSearchResult> CrashStage::run(bool leaves_time) const {
     const std::string& output = options.bundle_directory;
     std::error_code ignored;
-    if (std::filesystem::exists(output + "/finding-1", ignored))
+    if (limits.replay.empty() && std::filesystem::exists(output + "/finding-1", ignored))
         return Error{Errc::kAlreadyExists,
                      fmt::format("{} already contains findings; choose another --out", output)};
     const auto workspace = Workspace::create(output, options.data_directory,
@@ -146,6 +162,7 @@ Result<CrashSearchResult> CrashStage::run(bool leaves_time) const {
     std::filesystem::remove(*directory, ignored);
     workspace->close();
     if (!result || !limits.replay.empty()) return result;
+    WALRUS_RETURN_IF_ERROR(save_finding_files(*this, *result));
     WALRUS_RETURN_IF_ERROR(
         write_whole_file(output + "/crash-points.json", nlohmann::json(*result).dump(1) + "\n"));
     WALRUS_RETURN_IF_ERROR(write_whole_file(output + "/crash-points.html",

@@ -345,6 +345,10 @@ private:
     }
 
     Status save_failure() const {
+        const nlohmann::json pointer = {
+            {"bundle", std::filesystem::path(failure_->bundle).filename().string()}};
+        WALRUS_RETURN_IF_ERROR(
+            write_whole_file(options_.bundle_directory + "/failure.json", pointer.dump() + "\n"));
         return write_whole_file(
             failure_path(),
             fmt::format("# walrus-harness explore found this {} with --seed {}.\n{}",
@@ -437,6 +441,22 @@ Result<std::vector<BaseScenario>> base_scenarios(ProofTask task, const SystemSpe
     return bases;
 }
 
+// Says whether the replay of a finding had the recorded symptom, which 0.6.0 did not save.
+void compare_with_finding(const CrashStage& stage, const CrashSearchResult& result,
+                          nlohmann::json& document) {
+    std::string recorded = read_whole_file(stage.limits.replay + "/symptom.txt").value_or("");
+    recorded = recorded.substr(0, recorded.find('\n'));
+    if (recorded.empty()) return;
+    const std::string now = result.findings.empty() ? "passed" : result.findings.front().symptom;
+    document["replay"] = nlohmann::json::array({{{"system", stage.system.name},
+                                                 {"recorded", recorded},
+                                                 {"replayed", now},
+                                                 {"same", now == recorded}}});
+    if (stage.terminal.output == Output::kJson) return;
+    if (now == recorded) return fmt::print("The outcome is the same as recorded: {}.\n", now);
+    fmt::print("The outcome differs. Recorded: {}. Now: {}.\n", recorded, now);
+}
+
 // Checks the crash points.  The result goes into `document`, or is printed if the output is text.
 ExitCode explore_crash_points(const CrashStage& stage, bool has_schedules,
                               nlohmann::json& document) {
@@ -468,6 +488,7 @@ ExitCode explore_crash_points(const CrashStage& stage, bool has_schedules,
     const bool is_text = stage.terminal.output != Output::kJson;
     if (!stage.limits.replay.empty()) {
         if (is_text) fmt::print("{}", crash_replay_text(name, *result));
+        compare_with_finding(stage, *result, document);
         return code;
     }
     if (is_text)

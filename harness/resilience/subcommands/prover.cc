@@ -22,6 +22,7 @@
 #include "harness/resilience/proof_bundle.h"
 #include "harness/resilience/proof_runner.h"
 #include "harness/resilience/prove_job.h"
+#include "harness/resilience/subcommands/replay_comparison.h"
 #include "harness/resilience/suite_page.h"
 #include "harness/runner/child_process.h"
 #include "walrus/base/random.h"
@@ -29,16 +30,17 @@
 namespace walrus::harness {
 namespace {
 
-void print(const ProofResult& result, Output output) {
+void print(const ProofResult& result, Output output, const ReplayComparison* comparison = nullptr) {
     if (output == Output::kJson) {
-        fmt::print("{}\n", nlohmann::json{{"schema", kResilienceSchema},
-                                          {"scenario", result.scenario},
-                                          {"complete", !result.interrupted},
-                                          {"skipped", result.skipped},
-                                          {"runs", runs_json(result)}}
-                               .dump(1));
+        nlohmann::json document = {{"schema", kResilienceSchema},
+                                   {"scenario", result.scenario},
+                                   {"complete", !result.interrupted},
+                                   {"skipped", result.skipped},
+                                   {"runs", runs_json(result)}};
+        if (comparison != nullptr) document["replay"] = comparison->json();
+        fmt::print("{}\n", document.dump(1));
     } else {
-        fmt::print("{}", result_text(result));
+        fmt::print("{}{}", result_text(result), comparison != nullptr ? comparison->text() : "");
     }
 }
 
@@ -181,6 +183,41 @@ public:
     ExitCode explore(const ProofTask& task, const ExploreOptions& limits, const Registry& registry,
                      const RunOptions& options, const Terminal& terminal) override {
         return explore_faults(task, limits, registry, options, terminal);
+    }
+
+    Result<std::vector<std::string>> recorded_systems(const std::string& bundle) override {
+        const auto recorded = judge_bundle(bundle);
+        if (!recorded) return recorded.error();
+        std::vector<std::string> names;
+        for (const ProofRun& run : recorded->runs) names.push_back(run.system);
+        if (!names.empty()) return names;
+        return Error{Errc::kNotFound, fmt::format("{0} has no run to repeat; to run its scenario, "
+                                                  "use: walrus-harness run {0}/scenario.toml",
+                                                  bundle)};
+    }
+
+    ExitCode replay(const ProofTask& task, const std::string& bundle, const Registry& registry,
+                    const RunOptions& options, const Terminal& terminal) override {
+        SystemRandom random;
+        const auto on_progress = [&](const std::string& system) {
+            if (!terminal.is_quiet)
+                fmt::print(stderr, "Replaying {} / {} with seed {}.\n", task.scenario.name, system,
+                           task.scenario.seed);
+        };
+        const auto recorded = judge_bundle(bundle);
+        const auto result = recorded ? run_resilience(task, registry, options, random, on_progress)
+                                     : recorded.error();
+        if (!result) {
+            complain(result.error());
+            return ExitCode::kSetupFailed;
+        }
+        const ReplayComparison comparison(*recorded, *result);
+        print(*result, terminal.output, result->interrupted ? nullptr : &comparison);
+        if (terminal.output == Output::kText)
+            fmt::print("report: {}/report.html\n", options.bundle_directory);
+        const ExitCode code = exit_code_of(*result);
+        return code == ExitCode::kOk && comparison.misses_violation() ? ExitCode::kInconclusive
+                                                                      : code;
     }
 
     ExitCode judge(const std::string& path, const std::string& scenario, Output output) override {

@@ -1,0 +1,121 @@
+"""Replays bundles of a store with a planted defect.  Usage: replay_test.py HARNESS"""
+
+import json
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+HARNESS = Path(sys.argv.pop(1)).resolve()
+
+# The store drops its log if it starts after a promotion.
+STORE = """import json, os, sys
+from pathlib import Path
+log = Path(sys.argv[1], "log")
+if Path(__file__).with_name("promoted-flag").exists():
+    log.unlink(missing_ok=True)
+file = log.open("a+", buffering=1)
+values = log.read_text().split()
+for request in map(json.loads, sys.stdin):
+    reply = {"id": request["id"], "ok": True}
+    if request["op"] == "append":
+        file.write(request["value"] + "\\n")
+        values.append(request["value"])
+    elif request["op"] == "read":
+        offsets = range(request["offset"], len(values))[:request["limit"]]
+        reply["records"] = [{"offset": each, "value": values[each]} for each in offsets]
+    print(json.dumps(reply), flush=True)
+"""
+DRIVER = f"""kind = "driver"
+library = "{sys.executable} -S {{driver_dir}}/store.py {{data}}"
+durability.process = ""
+"""
+SCENARIO = """name = "promotion"
+system = [{ name = "store", driver = "command", settings.file = "store.toml" }]
+load = { durability = "process", rate_per_s = 200, consumers = 0 }
+phases = { warm_up = "0s", steady = "200ms", fault = "0s", healed = "100ms" }
+check = { final_crash = "none", timeout_multiplier = 4 }
+"""
+PROMOTE = 'kind = "command"\ninject = "sh promote.sh"\nheal = "true"'
+KILL = 'kind = "kill"\ntarget = "n1"'
+
+
+def steps(*tables):
+    return "".join(f'[[fault]]\n{table}\nafter_acks = 1\nduration = "100ms"\n' for table in tables)
+
+
+class StoreCase(unittest.TestCase):
+    def setUp(self):
+        self.work = Path(self.enterContext(tempfile.TemporaryDirectory(suffix=" a'b")))
+        self.home = self.work / "home"
+        self.home.mkdir()
+        for name, text in (("store.py", STORE), ("store.toml", DRIVER),
+                           ("promote.sh", "touch promoted-flag\n")):
+            (self.home / name).write_text(text)
+
+    def harness(self, code, *arguments):
+        done = subprocess.run([HARNESS, *arguments], cwd=self.work, text=True, capture_output=True)
+        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
+        return done.stdout or done.stderr
+
+    def record(self, code, text, *options):
+        (self.home / "s.toml").write_text(text)
+        self.harness(code, "run", "home/s.toml", "--out", "bundle", *options)
+
+
+class Replay(StoreCase):
+    def test_a_failure_recurs_from_the_bundle_alone(self):
+        self.record(20, SCENARIO + steps(PROMOTE, 'kind = "pause"'), "--seed", "77",
+                    "--set", "fault.1.kind=kill", "--set", "system.0.settings.env.TOKEN=hunter2")
+        shutil.rmtree(self.home)
+        for file in (self.work / "bundle").rglob("*"):
+            self.assertFalse(file.is_file() and b"hunter2" in file.read_bytes(), file)
+        secret = "system.0.settings.env.TOKEN="
+        self.assertIn(secret, self.harness(2, "replay", "bundle"))
+        result = json.loads(self.harness(20, "-o", "json", "replay", "bundle", "--out", "again",
+                                         "--set", secret + "x"))
+        self.assertTrue(result["replay"][0]["same"])
+        replayed = json.loads((self.work / "again/result.json").read_text())
+        self.assertEqual(replayed["run"]["seed"], 77)
+        for bundle in ("bundle", "again"):
+            self.harness(0, "verify", bundle)
+        self.harness(20, "run", "again/scenario.toml", "--set", secret + "x")
+        self.assertIn("absent-program", self.harness(
+            12, "replay", "bundle", "--set", secret + "x",
+            "--set", "system.0.settings.library=absent-program"))
+
+    def test_a_violation_that_does_not_recur_is_inconclusive(self):
+        self.record(20, SCENARIO + steps(PROMOTE, KILL))
+        (self.home / "store.py").write_text(STORE.replace("promoted-flag", "fixed"))
+        self.assertIn("outcome differs", self.harness(11, "replay", "bundle", "--files", "home"))
+
+    def test_a_bundle_of_release_0_6_needs_its_scripts(self):
+        text = SCENARIO + steps(PROMOTE, 'kind = "pause"')
+        self.record(20, text, "--set", "fault.1.kind=kill")
+        bundle = self.work / "bundle"
+        result = json.loads((bundle / "result.json").read_text())
+        del result["overrides_are_applied"]
+        (bundle / "result.json").write_text(json.dumps(result))
+        (bundle / "files.json").unlink()
+        (bundle / "scenario.toml").write_text(text)
+        (bundle / "driver-store.toml").write_text(DRIVER.replace(
+            'kind = "driver"', '[[system]]\nname = "store"\n[system.settings]\ndriver_dir = "."'))
+        (self.home / "store.toml").unlink()
+        self.assertIn("pass --files", self.harness(2, "replay", "bundle"))
+        self.assertIn("same as recorded", self.harness(20, "replay", "bundle", "--files", "home"))
+
+    def test_a_benchmark_is_repeated_with_its_scripts(self):
+        self.record(0, """name = "b"
+repetitions = 1
+system = [{ name = "store", driver = "command", settings.file = "store.toml" }]
+row = [{ name = "r", durability = "process", workload = { warmup = "0s", duration = "300ms" } }]
+""", "--no-gate")
+        shutil.rmtree(self.home)
+        self.assertIn("same as recorded", self.harness(0, "replay", "bundle", "--out", "again"))
+        self.harness(0, "verify", "again")
+
+
+if __name__ == "__main__":
+    unittest.main()
