@@ -39,6 +39,7 @@ Examples:
   walrus-harness explore scenarios/resilience/cluster-transactions.toml --for 10m
   walrus-harness check-driver scenarios/drivers/redis.toml
   walrus-harness replay BUNDLE
+  walrus-harness shrink BUNDLE
   walrus-harness judge BUNDLE
   walrus-harness verify BUNDLE
   walrus-harness compare --threshold 5% OLD_BUNDLE NEW_BUNDLE
@@ -316,7 +317,8 @@ int run_command_line(int argc, char** argv, const Registry& registry, Prover* pr
         if (app.got_subcommand("run")) return run_command(run, registry, prover, terminal);
         if (app.got_subcommand("bench")) return bench.run(registry, terminal);
         if (app.got_subcommand("explore")) return explore.run(registry, prover, terminal);
-        if (app.got_subcommand("replay")) return replay.run(registry, prover, terminal);
+        if (app.got_subcommand("replay") || app.got_subcommand("shrink"))
+            return replay.run(registry, prover, terminal);
         if (app.got_subcommand("check-driver")) return check_driver.run(registry, terminal.output);
         if (app.got_subcommand("worker")) return tools.run_worker(registry);
         if (app.got_subcommand("fetch")) return tools.run_fetch(registry, terminal.output);

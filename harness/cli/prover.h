@@ -2,6 +2,7 @@
 // build that only measures is without one.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -81,6 +82,12 @@ struct ExploreOptions {
     std::vector<std::string> operations = {};  // Names, "all" or "none".  Empty means the default.
 };
 
+struct ShrinkOptions {
+    std::uint64_t duration_ns = 0;
+    // Restores the copy of a bundle's files.  It is null if the scenario uses the user's own files.
+    std::function<Status()> refresh_files = {};
+};
+
 struct ProofEnd {
     ExitCode code = ExitCode::kSetupFailed;
     bool skipped = false;               // Nothing was run for want of what it needs.
@@ -114,12 +121,19 @@ public:
     virtual ExitCode explore(const ProofTask& task, const ExploreOptions& limits,
                              const Registry& registry, const RunOptions& options,
                              const Terminal& terminal) = 0;
-    // Returns the names of the systems that ran for a bundle.  Fails if there are none.
-    virtual Result<std::vector<std::string>> recorded_systems(const std::string& bundle) = 0;
+    // Returns the names of the systems that ran for a bundle, or only of those with a violation.
+    // Fails if there are none.
+    virtual Result<std::vector<std::string>> recorded_systems(const std::string& bundle,
+                                                              bool only_violations) = 0;
     // Runs the scenario of `bundle` again, and prints whether the outcomes are the recorded ones.
     virtual ExitCode replay(const ProofTask& task, const std::string& bundle,
                             const Registry& registry, const RunOptions& options,
                             const Terminal& terminal) = 0;
+    // Reduces the violation that `bundle` recorded for the task's only system, and prints the
+    // result.
+    virtual ExitCode shrink(const ProofTask& task, const std::string& bundle,
+                            const ShrinkOptions& limits, const Registry& registry,
+                            const RunOptions& options, const Terminal& terminal) = 0;
     // Fails, and says what to do, if this user cannot inject the fault on this host.
     virtual Status check_can_inject(FaultKind kind) = 0;
     // Returns the function that sets up a benchmark's named conditions.

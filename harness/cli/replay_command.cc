@@ -36,6 +36,21 @@ Exit codes: 0 passed, 2 the bundle lacks a secret or a file, 11 the run proved n
 violation did not recur, 12 a program is missing, 20 safety violation, 21 liveness violation,
 22 setup failed. A benchmark has the exit codes of 'run'.)";
 
+constexpr const char* kShrinkExamples = R"(
+Examples:
+  walrus-harness shrink BUNDLE --out small
+  walrus-harness shrink BUNDLE --system walrusd --for 1h
+
+A bundle contains commands and scripts, and this subcommand runs them with your permissions.
+Shrink only bundles that you trust.
+
+The scenario runs again and again with fewer [[fault]] tables. A step is removed only if the run
+without it has the same violation. The smallest scenario so far is failure.toml in --out.
+
+Exit codes: 20 or 21 the safety or liveness violation recurred and failure.toml was written,
+11 it did not recur, 2 the bundle has no violation or lacks a secret or a file, 12 a program is
+missing, 22 setup failed.)";
+
 ExitCode fail_to_replay(const Error& error, ExitCode code) {
     complain(error);
     return code;
@@ -103,6 +118,13 @@ ReplayCommands::ReplayCommands(CLI::App& app, std::string command_line, bool& qu
     replay->add_flag("--no-gate", run_.no_gate,
                      "Turn off a benchmark's noise check (default: as in the recorded run)");
     add_worker_options(*replay, run_);
+    CLI::App* shrink =
+        app.add_subcommand("shrink", "Reduce the failure in a bundle to the steps that it needs");
+    shrink->footer(kShrinkExamples);
+    add_common_options(*shrink, quiet);
+    shrink->add_option("--for", shrink_duration_,
+                       "Time after which no further run starts (default: 30m)");
+    shrink_ = shrink;
 }
 
 void ReplayCommands::add_common_options(CLI::App& command, bool& quiet) {
@@ -135,7 +157,22 @@ ExitCode ReplayCommands::run(const Registry& registry, Prover* prover, const Ter
     const bool is_benchmark = recorded->kind() == RecordedRun::Kind::kBenchmark;
     if (prover == nullptr && !is_benchmark)
         return fail_to_replay(no_prover(), ExitCode::kSetupFailed);
-    const char* name = "replay";
+    const char* name = shrink_->parsed() ? "shrink" : "replay";
+    if (shrink_->parsed() && recorded->kind() != RecordedRun::Kind::kFaults) {
+        return fail_to_replay(
+            {Errc::kInvalidArgument,
+             fmt::format("cannot shrink {}: it is a {}, which has no steps; use replay",
+                         recorded->bundle(), is_benchmark ? "benchmark" : "crash point finding")},
+            ExitCode::kUsage);
+    }
+    // The runs of an earlier shrinking would be in the way of the new ones.
+    if (std::error_code error; shrink_->parsed() && !run_.out.empty() &&
+                               std::filesystem::exists(run_.out, error) &&
+                               !std::filesystem::is_empty(run_.out, error)) {
+        return fail_to_replay(
+            {Errc::kAlreadyExists, fmt::format("{} is not empty; choose another --out", run_.out)},
+            ExitCode::kUsage);
+    }
     std::optional<BundleClaim> claim;
     if (run_.out.empty()) {
         const auto seconds = static_cast<std::time_t>(machine_clock().wall_ms() / 1000);
@@ -195,8 +232,13 @@ ExitCode ReplayCommands::run_faults_again(const RecordedRun& recorded, const Reg
     if (!task) return fail_to_replay(task.error(), ExitCode::kUsage);
     ResilienceScenario& scenario = task->scenario;
     const auto names = is_finding ? std::vector{scenario.systems.front().name}
-                                  : prover.recorded_systems(recorded.bundle());
+                                  : prover.recorded_systems(recorded.bundle(), shrink_->parsed());
     Status usable = names ? keep_systems(scenario, *names, system_) : names.error();
+    if (usable && shrink_->parsed() && scenario.systems.size() != 1) {
+        usable = Error{Errc::kInvalidArgument,
+                       fmt::format("several systems failed, so choose one with --system: {}",
+                                   fmt::join(*names, ", "))};
+    }
     if (usable) usable = check_secrets_supplied(*task);
     if (usable)
         usable =
@@ -209,6 +251,15 @@ ExitCode ReplayCommands::run_faults_again(const RecordedRun& recorded, const Reg
     options.bundle_directory = run_.out;
     options.data_directory = run_.data;
     options.command_line = run_.command_line;
+    if (shrink_->parsed()) {
+        const auto duration_ns = parse_duration_ns(shrink_duration_);
+        if (!duration_ns)
+            return fail_to_replay({Errc::kInvalidArgument, "--for: " + duration_ns.error().message},
+                                  ExitCode::kUsage);
+        return prover.shrink(*task, recorded.bundle(),
+                             {*duration_ns, [&] { return recorded.refresh_files(); }}, registry,
+                             options, terminal);
+    }
     if (!is_finding) return prover.replay(*task, recorded.bundle(), registry, options, terminal);
     ExploreOptions limits;
     limits.replay = recorded.bundle();

@@ -30,6 +30,8 @@ private:
     RecordedRunArguments recorded_;
     RunArguments run_;
     std::string system_;
+    const CLI::App* shrink_ = nullptr;
+    std::string shrink_duration_ = "30m";
 };
 
 }  // namespace walrus::harness

@@ -6,7 +6,8 @@ add_subdirectory(history)
 add_subdirectory(crash_points)
 
 if(WALRUS_BUILD_TESTS AND WALRUS_HARNESS_PROOFS)
-  walrus_harness_script_test(harness.Replay subcommands/replay_test.py)
+  walrus_harness_script_test(harness.Replay subcommands/replay_test.py Replay)
+  walrus_harness_script_test(harness.Shrink subcommands/replay_test.py Shrink)
 endif()
 
 walrus_room(harness_resilience COLD
@@ -29,6 +30,7 @@ walrus_room(harness_resilience COLD
           outages/outage_picture.cc availability/service_gaps.cc clients/load_burst.cc
           explore/crash_report.cc explore/crash_stage.cc
           explore/failure_signature.cc subcommands/replay_comparison.cc
+          explore/delta_debugging.cc explore/shrinker.cc explore/trial.cc
           clients/field_checksums.cc clients/record_processor.cc ending/checked_promises.cc
           final_crash.cc ending/final_crash_plan.cc final_reads.cc judgement_report.cc
           explore/operation_choice.cc operator/operation_stream.cc operator/random_operator.cc
@@ -41,7 +43,7 @@ walrus_room(harness_resilience COLD
   TESTS        group_member_test.cc judgement_test.cc matrix_test.cc prove_test.cc
                clients/writer_records_test.cc run_page_test.cc ageing/ageing_findings_test.cc
                timeouts_test.cc clients/recovery_wait_test.cc
-               explore/failure_signature_test.cc
+               explore/failure_signature_test.cc explore/delta_debugging_test.cc
                clients/churn_test.cc ageing/resource_sampler_test.cc explore/fault_schedule_test.cc
                losses/loss_table_test.cc availability/availability_test.cc
                clients/load_burst_test.cc power_cut_section_test.cc promises_test.cc

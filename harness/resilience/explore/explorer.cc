@@ -4,7 +4,6 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <filesystem>
 #include <nlohmann/json.hpp>
 
 #include "harness/driver/external_cluster.h"
@@ -16,32 +15,14 @@
 #include "harness/resilience/explore/crash_stage.h"
 #include "harness/resilience/explore/fault_schedule.h"
 #include "harness/resilience/explore/operation_choice.h"
+#include "harness/resilience/explore/shrinker.h"
 #include "harness/resilience/fault/fault.h"
 #include "harness/resilience/faultfs/private_mounts.h"
-#include "harness/resilience/history/operation_checker.h"
-#include "harness/resilience/proof_runner.h"
-#include "harness/resilience/run_headline.h"
 #include "harness/runner/child_process.h"
-#include "harness/scenario/resilience_secrets.h"
 #include "harness/scenario/without_faults.h"
 
 namespace walrus::harness {
 namespace {
-
-// Real processes do not replay exactly, so a smaller schedule gets more than one chance to fail.
-constexpr int kShrinkAttempts = 2;
-constexpr int kConfirmationRuns = 2;
-
-// What one run showed.
-struct Trial {
-    FaultSchedule schedule;
-    std::uint64_t seed = 0;
-    ProofOutcome outcome = ProofOutcome::kInvalid;
-    std::string sentence = {};
-    std::string bundle = {};  // It is kept only if the run did not pass.
-
-    bool is_violation() const { return outcome >= ProofOutcome::kLiveness; }
-};
 
 struct FaultChoice {
     std::vector<FaultKind> kinds;
@@ -178,64 +159,40 @@ public:
           may_add_disk_(choice.may_add_disk),
           bases_(std::move(bases)),
           limits_(limits),
-          registry_(registry),
-          options_(options),
-          terminal_(terminal) {}
+          runner_{scenario.path, registry, options, terminal} {}
 
-    // Fails if a run could not be set up.
+    // Runs schedules until one fails, and shrinks that.  Fails if a run could not be set up.
     Status search(ScheduleDrawer& drawer, std::uint64_t end_ns) {
-        while (!failure_ && runs_ < limits_.max_runs && noted_signal() == 0 &&
+        while (runs_ < limits_.max_runs && noted_signal() == 0 &&
                (runs_ == 0 || clock_.monotonic_ns() < end_ns)) {
             const std::uint64_t seed = (limits_.seed + runs_) & INT64_MAX;
-            auto trial =
-                run(drawer.next(base_of(seed).load), seed, fmt::format("run-{}", runs_ + 1));
+            auto task = runner_.parse(scenario_text(drawer.next(base_of(seed).load), seed));
+            if (!task) return std::move(task).error();
+            auto trial = runner_.run(std::move(*task), fmt::format("run-{}", runs_ + 1));
             if (noted_signal() != 0) break;
             if (!trial) return std::move(trial).error();
             ++runs_;
-            for (const DrawnFault& fault : trial->schedule) std::erase(untried_, fault.kind);
-            if (trial->outcome == ProofOutcome::kPassed) ++passed_;
-            if (trial->is_violation()) failure_ = std::move(*trial);
+            for (const FaultPlan& plan : trial->task.scenario.faults)
+                std::erase(untried_, plan.kind);
+            const FailureSignature signature(trial->run.judgement);
+            if (signature.outcome == ProofOutcome::kPassed) ++passed_;
+            if (!signature.is_violation()) continue;
+            failure_.emplace(runner_, ShrinkOptions{.duration_ns = limits_.shrink_ns}, signature,
+                             fmt::format("walrus-harness explore found this {} with --seed {}.",
+                                         signature.text(), limits_.seed));
+            return failure_->shrink(std::move(*trial));
         }
         return {};
     }
 
-    // Shrinks the failure, if there is one.  The file is rewritten after each step.
-    Status shrink() {
-        if (!failure_) return {};
-        original_faults_ = failure_->schedule.size();
-        WALRUS_RETURN_IF_ERROR(save_failure());
-        const std::uint64_t end_ns = clock_.monotonic_ns() + limits_.shrink_ns;
-        const auto has_time = [&] { return noted_signal() == 0 && clock_.monotonic_ns() < end_ns; };
-        Status saved;
-        const auto still_fails = [&](const FaultSchedule& candidate) {
-            for (int attempt = 0; attempt < kShrinkAttempts && has_time(); ++attempt) {
-                auto trial = fails_again(candidate);
-                if (!trial) continue;
-                failure_ = std::move(trial);
-                saved = save_failure();
-                return true;
-            }
-            return false;
-        };
-        if (operator_plan_.is_active()) {
-            const OperatorPlan plan = std::exchange(operator_plan_, {});
-            if (!still_fails(failure_->schedule)) operator_plan_ = plan;
-        }
-        shrink_schedule(failure_->schedule, still_fails);
-        for (; replays_ < kConfirmationRuns && has_time(); ++replays_) {
-            if (fails_again(failure_->schedule)) ++reproduced_;
-        }
-        return saved;
-    }
-
     // Adds the result to `document` if the output is JSON, and otherwise prints it.
     void report(nlohmann::json& document) const {
-        if (terminal_.output == Output::kJson) return document.update(result_json());
+        if (runner_.terminal.output == Output::kJson) return document.update(result_json());
         fmt::print("{} of {} runs passed, with --seed {}.\n", passed_, runs_, limits_.seed);
         const std::uint64_t unproven = runs_ - passed_ - (failure_ ? 1 : 0);
         if (unproven > 0) {
             fmt::print("{} of the runs proved nothing. See the reports in {}.\n", unproven,
-                       options_.bundle_directory);
+                       runner_.options.bundle_directory);
         }
         if (!unavailable_.empty()) {
             fmt::print(
@@ -247,34 +204,16 @@ public:
             fmt::print("The search ended before it tried {}.\n",
                        fmt::join(fault_names(untried_), ", "));
         }
-        if (!failure_) return;
-        const std::size_t faults = failure_->schedule.size();
-        fmt::print(
-            "{}: {}.\nThe schedule {} ({}). {}.\nreport: {}/report.html\n"
-            "To reproduce it: walrus-harness run {}\n",
-            outcome_text(failure_->outcome), failure_->sentence,
-            faults < original_faults_
-                ? fmt::format("was shrunk from {} to {} faults", original_faults_, faults)
-                : "kept all its faults",
-            schedule_summary(failure_->schedule),
-            replays_ > 0
-                ? fmt::format("It failed again in {} of {} further runs", reproduced_, replays_)
-                : "No time was left to repeat it (--shrink-for)",
-            failure_->bundle, failure_path());
+        if (failure_) fmt::print("{}", failure_->text());
     }
 
     ExitCode exit_code() const {
-        if (failure_) {
-            return failure_->outcome == ProofOutcome::kSafety ? ExitCode::kSafetyViolation
-                                                              : ExitCode::kLivenessViolation;
-        }
+        if (failure_) return failure_->exit_code();
         if (noted_signal() != 0) return exit_code_of_signal();
         return passed_ == runs_ && unavailable_.empty() ? ExitCode::kOk : ExitCode::kInconclusive;
     }
 
 private:
-    std::string failure_path() const { return options_.bundle_directory + "/failure.toml"; }
-
     const BaseScenario& base_of(std::uint64_t seed) const {
         return bases_[(seed - limits_.seed) % bases_.size()];
     }
@@ -302,100 +241,26 @@ private:
                            base, operator_toml(operator_plan_), schedule_toml(schedule));
     }
 
-    // Runs one schedule.  Fails if the run could not be set up.
-    Result<Trial> run(FaultSchedule schedule, std::uint64_t seed, const std::string& name) {
-        Trial trial{.schedule = std::move(schedule), .seed = seed};
-        const std::string text = scenario_text(trial.schedule, seed);
-        auto scenario = parse_resilience(text, scenario_.path);
-        if (!scenario) return std::move(scenario).error();
-        if (!terminal_.is_quiet)
-            fmt::print(stderr, "Starting {} with {}.\n", name, schedule_summary(trial.schedule));
-        RunOptions options = options_;
-        trial.bundle = options.bundle_directory += "/" + name;
-        const auto result =
-            run_resilience({.scenario = std::move(*scenario), .text = text, .overrides = {}},
-                           registry_, options, random_, {});
-        if (!result) return result.error();
-        if (result->runs.empty() || !is_judged(result->runs.front())) {
-            return Error{Errc::kIo, result_text(*result) + "The logs are in " + trial.bundle};
-        }
-        const ProofJudgement& judgement = result->runs.front().judgement;
-        trial.outcome = judgement.outcome;
-        trial.sentence = headline_of(result->runs.front()).sentence;
-        // The sentence names an anomaly, but not the cause of any other outcome.
-        const bool explains = (!trial.is_violation() || judgement.verdict.found().empty()) &&
-                              !judgement.reasons.empty();
-        if (!terminal_.is_quiet) {
-            fmt::print(stderr, "{} ({}): {}{}\n", name, schedule_summary(trial.schedule),
-                       trial.sentence, explains ? ": " + judgement.reasons.front() : "");
-            fmt::print(stderr, "{}", operations_text(result->runs.front().history));
-        }
-        std::error_code ignored;
-        if (trial.outcome == ProofOutcome::kPassed)
-            std::filesystem::remove_all(trial.bundle, ignored);
-        return trial;
-    }
-
-    // Runs `schedule`, and returns the run if it has the outcome of the failure.
-    std::optional<Trial> fails_again(const FaultSchedule& schedule) {
-        auto trial = run(schedule, failure_->seed, fmt::format("shrink-{}", ++shrink_runs_));
-        if (!trial || noted_signal() != 0 || trial->outcome != failure_->outcome)
-            return std::nullopt;
-        return std::move(*trial);
-    }
-
-    Status save_failure() const {
-        const nlohmann::json pointer = {
-            {"bundle", std::filesystem::path(failure_->bundle).filename().string()}};
-        WALRUS_RETURN_IF_ERROR(
-            write_whole_file(options_.bundle_directory + "/failure.json", pointer.dump() + "\n"));
-        return write_whole_file(
-            failure_path(),
-            fmt::format("# walrus-harness explore found this {} with --seed {}.\n{}",
-                        outcome_text(failure_->outcome), limits_.seed,
-                        mask_scenario_text(scenario_text(failure_->schedule, failure_->seed))));
-    }
-
     nlohmann::json result_json() const {
-        nlohmann::json document = {{"runs", runs_},
-                                   {"passed", passed_},
-                                   {"unavailable_faults", unavailable_},
-                                   {"untried_faults", fault_names(untried_)},
-                                   {"failure", nullptr}};
-        if (!failure_) return document;
-        std::vector<std::string_view> faults;
-        faults.reserve(failure_->schedule.size());
-        for (const DrawnFault& fault : failure_->schedule) faults.push_back(fault_name(fault.kind));
-        document["failure"] = {{"outcome", outcome_text(failure_->outcome)},
-                               {"summary", failure_->sentence},
-                               {"original_faults", original_faults_},
-                               {"faults", faults},
-                               {"replays", replays_},
-                               {"reproduced", reproduced_},
-                               {"scenario", failure_path()},
-                               {"bundle", failure_->bundle}};
-        return document;
+        return {{"runs", runs_},
+                {"passed", passed_},
+                {"unavailable_faults", unavailable_},
+                {"untried_faults", fault_names(untried_)},
+                {"failure", failure_ ? failure_->json() : nlohmann::json()}};
     }
 
     const ResilienceScenario& scenario_;
     const std::vector<std::string> unavailable_;
     std::vector<FaultKind> untried_;  // The kinds that no schedule has had yet.
-    OperatorPlan operator_plan_;      // Shrinking clears it if the failure needs no operator.
+    const OperatorPlan operator_plan_;
     const bool may_add_disk_;
     const std::vector<BaseScenario> bases_;  // The runs use them in turn.
     const ExploreOptions& limits_;
-    const Registry& registry_;
-    const RunOptions& options_;
-    const Terminal& terminal_;
+    const TrialRunner runner_;
     PacedClock& clock_ = machine_clock();
-    SystemRandom random_;  // It draws only the ids of the runs.
     std::uint64_t runs_ = 0;
     std::uint64_t passed_ = 0;
-    std::optional<Trial> failure_;  // The smallest run that failed.
-    std::size_t original_faults_ = 0;
-    int shrink_runs_ = 0;
-    int replays_ = 0;
-    int reproduced_ = 0;
+    std::optional<Shrinker> failure_;
 };
 
 Result<SystemSpec> system_to_explore(const ResilienceScenario& scenario, const std::string& name) {
@@ -570,8 +435,7 @@ ExitCode explore_faults(const ProofTask& task, const ExploreOptions& limits,
         ScheduleDrawer drawer(choice->kinds, nodes_of(*system), limits.seed);
         Explorer explorer(task.scenario, std::move(*choice), *bases, limits, registry, options,
                           terminal);
-        Status done = explorer.search(drawer, end_ns);
-        if (done) done = explorer.shrink();
+        const Status done = explorer.search(drawer, end_ns);
         if (!done) return fail_to_explore(done.error(), ExitCode::kSetupFailed);
         explorer.report(document);
         if (explorer.exit_code() != ExitCode::kOk) code = explorer.exit_code();

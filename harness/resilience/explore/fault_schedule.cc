@@ -1,11 +1,9 @@
 #include "harness/resilience/explore/fault_schedule.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
-#include <map>
 
 namespace walrus::harness {
 namespace {
@@ -191,49 +189,6 @@ std::string schedule_toml(const FaultSchedule& schedule) {
         at_ms += fault.duration_ms;
     }
     return text;
-}
-
-std::string schedule_summary(const FaultSchedule& schedule) {
-    std::map<std::string_view, int> counts;
-    for (const DrawnFault& fault : schedule) ++counts[fault_name(fault.kind)];
-    std::vector<std::string> parts;
-    parts.reserve(counts.size());
-    for (const auto& [name, count] : counts) {
-        parts.push_back(count == 1 ? std::string(name) : fmt::format("{} x{}", name, count));
-    }
-    return parts.empty() ? "no faults" : fmt::format("{}", fmt::join(parts, ", "));
-}
-
-FaultSchedule shrink_schedule(FaultSchedule schedule,
-                              const std::function<bool(const FaultSchedule&)>& still_fails) {
-    if (schedule.empty() || still_fails({})) return {};
-    const auto try_instead = [&](FaultSchedule candidate) {
-        if (candidate.empty() || candidate.size() == schedule.size() || !still_fails(candidate)) {
-            return false;
-        }
-        schedule = std::move(candidate);
-        return true;
-    };
-    // A run takes many seconds, so the removals that are most likely to succeed come first.
-    std::vector<FaultKind> kinds;
-    for (const DrawnFault& fault : schedule) {
-        if (std::ranges::count(kinds, fault.kind) == 0) kinds.push_back(fault.kind);
-    }
-    for (const FaultKind kind : kinds) {
-        FaultSchedule candidate = schedule;
-        std::erase_if(candidate, [&](const DrawnFault& fault) { return fault.kind == kind; });
-        try_instead(std::move(candidate));
-    }
-    for (std::size_t size = schedule.size() / 2; size > 0; size /= 2) {
-        for (std::size_t begin = 0; begin < schedule.size();) {
-            FaultSchedule candidate = schedule;
-            const auto first = candidate.begin() + static_cast<std::ptrdiff_t>(begin);
-            candidate.erase(first, first + static_cast<std::ptrdiff_t>(
-                                               std::min(size, schedule.size() - begin)));
-            if (!try_instead(std::move(candidate))) begin += size;
-        }
-    }
-    return schedule;
 }
 
 }  // namespace walrus::harness

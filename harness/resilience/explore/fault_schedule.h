@@ -1,8 +1,7 @@
-// Draws random fault schedules, and shrinks those that fail.  This code is pure.
+// Draws random fault schedules.  This code is pure.
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -64,11 +63,5 @@ private:
 
 // Returns the [[fault]] tables of the schedule.
 std::string schedule_toml(const FaultSchedule& schedule);
-// Returns a short list such as "kill x3, pause".
-std::string schedule_summary(const FaultSchedule& schedule);
-
-// Removes faults for as long as `still_fails` returns true for what remains.
-FaultSchedule shrink_schedule(FaultSchedule schedule,
-                              const std::function<bool(const FaultSchedule&)>& still_fails);
 
 }  // namespace walrus::harness

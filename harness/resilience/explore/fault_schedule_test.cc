@@ -62,25 +62,5 @@ TEST(FaultSchedule, ALastingCapCarriesTheLoadOfItsOwnRun) {
     EXPECT_EQ(capped_loads.size(), 2U);
 }
 
-TEST(FaultSchedule, ShrinkingKeepsExactlyTheFaultsThatTheFailureNeeds) {
-    const std::uint64_t seed = testing::test_seed();
-    SeededRandom random(seed);
-    ScheduleDrawer drawer(survivable_faults(Durability::kQuorumDisk, 3), 3, seed);
-    for (int round = 0; round < 200; ++round) {
-        FaultSchedule schedule = drawer.next();
-        FaultSchedule needed;
-        for (std::size_t i = 0; i < schedule.size(); ++i) {
-            schedule[i].pause_ms = i;  // This makes every fault distinct.
-            if (random.chance(1, 3)) needed.push_back(schedule[i]);
-        }
-        const auto fails = [&](const FaultSchedule& candidate) {
-            return std::ranges::all_of(needed, [&](const DrawnFault& fault) {
-                return std::ranges::count(candidate, fault) > 0;
-            });
-        };
-        ASSERT_EQ(shrink_schedule(schedule, fails), needed);
-    }
-}
-
 }  // namespace
 }  // namespace walrus::harness

@@ -13,6 +13,7 @@
 #include "harness/resilience/conditions/emulated_testbed.h"
 #include "harness/resilience/crash_points/crash_job.h"
 #include "harness/resilience/explore/explorer.h"
+#include "harness/resilience/explore/shrinker.h"
 #include "harness/resilience/fault/fault.h"
 #include "harness/resilience/fault/object_store_server.h"
 #include "harness/resilience/faultfs/private_mounts.h"
@@ -185,12 +186,20 @@ public:
         return explore_faults(task, limits, registry, options, terminal);
     }
 
-    Result<std::vector<std::string>> recorded_systems(const std::string& bundle) override {
+    Result<std::vector<std::string>> recorded_systems(const std::string& bundle,
+                                                      bool only_violations) override {
         const auto recorded = judge_bundle(bundle);
         if (!recorded) return recorded.error();
         std::vector<std::string> names;
-        for (const ProofRun& run : recorded->runs) names.push_back(run.system);
+        for (const ProofRun& run : recorded->runs)
+            if (!only_violations || FailureSignature(run.judgement).is_violation())
+                names.push_back(run.system);
         if (!names.empty()) return names;
+        if (only_violations)
+            return Error{
+                Errc::kNotFound,
+                fmt::format("cannot shrink {}: it has no violation; to search for one, use explore",
+                            bundle)};
         return Error{Errc::kNotFound, fmt::format("{0} has no run to repeat; to run its scenario, "
                                                   "use: walrus-harness run {0}/scenario.toml",
                                                   bundle)};
@@ -218,6 +227,12 @@ public:
         const ExitCode code = exit_code_of(*result);
         return code == ExitCode::kOk && comparison.misses_violation() ? ExitCode::kInconclusive
                                                                       : code;
+    }
+
+    ExitCode shrink(const ProofTask& task, const std::string& bundle, const ShrinkOptions& limits,
+                    const Registry& registry, const RunOptions& options,
+                    const Terminal& terminal) override {
+        return shrink_bundle(task, bundle, limits, registry, options, terminal);
     }
 
     ExitCode judge(const std::string& path, const std::string& scenario, Output output) override {

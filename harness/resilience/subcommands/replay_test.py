@@ -1,4 +1,4 @@
-"""Replays bundles of a store with a planted defect.  Usage: replay_test.py HARNESS"""
+"""Replays and shrinks failures of a defective store.  Usage: replay_test.py HARNESS [CLASS]"""
 
 import json
 import shutil
@@ -115,6 +115,25 @@ row = [{ name = "r", durability = "process", workload = { warmup = "0s", duratio
         shutil.rmtree(self.home)
         self.assertIn("same as recorded", self.harness(0, "replay", "bundle", "--out", "again"))
         self.harness(0, "verify", "again")
+
+
+class Shrink(StoreCase):
+    def test_ten_steps_become_the_two_that_the_failure_needs(self):
+        pause, idle = 'kind = "pause"', 'kind = "command"\ninject = "true"\nheal = "true"'
+        self.record(20, SCENARIO + steps(pause, KILL, idle, pause, PROMOTE, pause, pause, KILL,
+                                         pause, pause))
+        shutil.rmtree(self.home)
+        output = self.harness(20, "-o", "json", "shrink", "bundle", "--out", "small")
+        failure = json.loads(output)["failure"]
+        self.assertEqual((failure["original_faults"], failure["faults"]), (10, ["command", "kill"]))
+        self.assertIn('inject = "sh promote.sh"', (self.work / failure["scenario"]).read_text())
+        self.assertFalse((self.work / "small/files/promoted-flag").exists())
+        self.harness(20, "run", failure["scenario"])
+
+    def test_a_failure_that_does_not_recur_is_inconclusive(self):
+        self.record(20, SCENARIO + steps(PROMOTE, KILL))
+        self.assertIn("did not recur", self.harness(11, "shrink", "bundle",
+                                                    "--set", "fault.0.inject=uname"))
 
 
 if __name__ == "__main__":
