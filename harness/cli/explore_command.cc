@@ -34,8 +34,9 @@ disk states that a kill, a power cut or an I/O error could leave at each file sy
 starts the system on each state. If that finds nothing, random fault schedules follow. The first
 run that fails is shrunk to the fewest faults that still fail, and saved as failure.toml.
 
-Exit codes: 0 passed, 11 a check proved nothing or a fault is unavailable on this host,
-20 safety violation, 21 liveness violation, 22 setup failed.)";
+Exit codes: 0 every kind of crash point and of fault was tried and passed, 11 the search is
+unfinished, a run proved nothing or a fault is unavailable on this host, 20 safety violation,
+21 liveness violation, 22 setup failed. An unfinished search prints the budget that it needs.)";
 
 // The scenario of a driver file that is explored without one.
 constexpr const char* kDefaultExplored = R"(name = "explore"

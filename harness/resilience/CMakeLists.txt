@@ -8,6 +8,7 @@ add_subdirectory(crash_points)
 if(WALRUS_BUILD_TESTS AND WALRUS_HARNESS_PROOFS)
   walrus_harness_script_test(harness.Replay subcommands/replay_test.py Replay)
   walrus_harness_script_test(harness.Shrink subcommands/replay_test.py Shrink)
+  walrus_harness_script_test(harness.Explore subcommands/replay_test.py Explore)
 endif()
 
 walrus_room(harness_resilience COLD
@@ -31,6 +32,7 @@ walrus_room(harness_resilience COLD
           explore/crash_report.cc explore/crash_stage.cc
           explore/failure_signature.cc subcommands/replay_comparison.cc
           explore/delta_debugging.cc explore/shrinker.cc explore/trial.cc
+          explore/search_budget.cc
           clients/field_checksums.cc clients/record_processor.cc ending/checked_promises.cc
           final_crash.cc ending/final_crash_plan.cc final_reads.cc judgement_report.cc
           explore/operation_choice.cc operator/operation_stream.cc operator/random_operator.cc

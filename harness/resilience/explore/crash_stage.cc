@@ -93,6 +93,16 @@ Result<CrashSearchResult> run_crash_job(const CrashStage& stage, const Job& job,
     }
 }
 
+// Adds a problem if the recorded run was cut short, because code that it missed has no kinds.
+void note_short_recording(const ExploreOptions& limits, CrashSearchResult& result) {
+    if (result.records < limits.records && result.problems.empty()) {
+        result.problems.insert(
+            fmt::format("Only {} of {} appends were recorded in a third of --for. Raise --for, or "
+                        "lower --records.",
+                        format_count(result.records), format_count(limits.records)));
+    }
+}
+
 // Completes the directory of each finding, so that it can be replayed on another host.
 Status save_finding_files(const CrashStage& stage, const CrashSearchResult& result) {
     auto scenario = parse_resilience(stage.scenario_text, stage.scenario.path);
@@ -162,6 +172,7 @@ Result<CrashSearchResult> CrashStage::run(bool leaves_time) const {
     std::filesystem::remove(*directory, ignored);
     workspace->close();
     if (!result || !limits.replay.empty()) return result;
+    note_short_recording(limits, *result);
     WALRUS_RETURN_IF_ERROR(save_finding_files(*this, *result));
     WALRUS_RETURN_IF_ERROR(
         write_whole_file(output + "/crash-points.json", nlohmann::json(*result).dump(1) + "\n"));

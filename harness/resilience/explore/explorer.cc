@@ -15,6 +15,7 @@
 #include "harness/resilience/explore/crash_stage.h"
 #include "harness/resilience/explore/fault_schedule.h"
 #include "harness/resilience/explore/operation_choice.h"
+#include "harness/resilience/explore/search_budget.h"
 #include "harness/resilience/explore/shrinker.h"
 #include "harness/resilience/fault/fault.h"
 #include "harness/resilience/faultfs/private_mounts.h"
@@ -166,16 +167,18 @@ public:
         while (runs_ < limits_.max_runs && noted_signal() == 0 &&
                (runs_ == 0 || clock_.monotonic_ns() < end_ns)) {
             const std::uint64_t seed = (limits_.seed + runs_) & INT64_MAX;
-            auto task = runner_.parse(scenario_text(drawer.next(base_of(seed).load), seed));
+            const FaultSchedule schedule = drawer.next(base_of(seed).load);
+            auto task = runner_.parse(scenario_text(schedule, seed));
             if (!task) return std::move(task).error();
             auto trial = runner_.run(std::move(*task), fmt::format("run-{}", runs_ + 1));
             if (noted_signal() != 0) break;
             if (!trial) return std::move(trial).error();
             ++runs_;
-            for (const FaultPlan& plan : trial->task.scenario.faults)
-                std::erase(untried_, plan.kind);
             const FailureSignature signature(trial->run.judgement);
-            if (signature.outcome == ProofOutcome::kPassed) ++passed_;
+            if (signature.outcome == ProofOutcome::kPassed) {
+                ++passed_;
+                note_tried(schedule, trial->run.history);
+            }
             if (!signature.is_violation()) continue;
             failure_.emplace(runner_, ShrinkOptions{.duration_ns = limits_.shrink_ns}, signature,
                              fmt::format("walrus-harness explore found this {} with --seed {}.",
@@ -201,7 +204,7 @@ public:
                 unavailable_.size());
         }
         if (!failure_ && !untried_.empty()) {
-            fmt::print("The search ended before it tried {}.\n",
+            fmt::print("These faults were not tried, or only in runs that proved nothing: {}.\n",
                        fmt::join(fault_names(untried_), ", "));
         }
         if (failure_) fmt::print("{}", failure_->text());
@@ -210,10 +213,23 @@ public:
     ExitCode exit_code() const {
         if (failure_) return failure_->exit_code();
         if (noted_signal() != 0) return exit_code_of_signal();
-        return passed_ == runs_ && unavailable_.empty() ? ExitCode::kOk : ExitCode::kInconclusive;
+        return passed_ == runs_ && unavailable_.empty() && untried_.empty()
+                   ? ExitCode::kOk
+                   : ExitCode::kInconclusive;
     }
 
+    std::uint64_t runs() const { return runs_; }
+    std::size_t untried_count() const { return untried_.size(); }
+
 private:
+    // Marks the kinds as tried that a passed run has really injected.
+    void note_tried(const FaultSchedule& schedule, const History& history) {
+        for (const DrawnFault& fault : schedule) {
+            if (std::ranges::count(history.faults, fault_name(fault.kind), &FaultRecord::kind) > 0)
+                std::erase(untried_, fault.kind);
+        }
+    }
+
     const BaseScenario& base_of(std::uint64_t seed) const {
         return bases_[(seed - limits_.seed) % bases_.size()];
     }
@@ -251,7 +267,7 @@ private:
 
     const ResilienceScenario& scenario_;
     const std::vector<std::string> unavailable_;
-    std::vector<FaultKind> untried_;  // The kinds that no schedule has had yet.
+    std::vector<FaultKind> untried_;  // The kinds that no passed run has had yet.
     const OperatorPlan operator_plan_;
     const bool may_add_disk_;
     const std::vector<BaseScenario> bases_;  // The runs use them in turn.
@@ -323,7 +339,7 @@ void compare_with_finding(const CrashStage& stage, const CrashSearchResult& resu
 }
 
 // Checks the crash points.  The result goes into `document`, or is printed if the output is text.
-ExitCode explore_crash_points(const CrashStage& stage, bool has_schedules,
+ExitCode explore_crash_points(const CrashStage& stage, bool has_schedules, SearchBudget& budget,
                               nlohmann::json& document) {
     if (const std::string reason = stage.why_inapplicable(); !reason.empty()) {
         if (!has_schedules)
@@ -339,8 +355,10 @@ ExitCode explore_crash_points(const CrashStage& stage, bool has_schedules,
     if (!present) {
         complain({Errc::kUnsupported, "cannot check crash points: " + present.error().message});
         if (!has_schedules) return ExitCode::kSetupFailed;
-        return stage.limits.faults.empty() ? ExitCode::kInconclusive : ExitCode::kOk;
+        fmt::print(stderr, "To search without crash points, pass --only schedules.\n");
+        return ExitCode::kInconclusive;
     }
+    const std::uint64_t begin_ns = machine_clock().monotonic_ns();
     const auto result = stage.run(has_schedules);
     if (!result) {
         const bool can_continue = has_schedules && result.error().code != Errc::kAlreadyExists;
@@ -362,10 +380,8 @@ ExitCode explore_crash_points(const CrashStage& stage, bool has_schedules,
     std::fflush(stdout);
     const auto first = std::ranges::find(result->findings, false, &CrashFinding::is_warning);
     if (first == result->findings.end()) {
-        if (noted_signal() != 0) return exit_code_of_signal();
-        // As with the kinds of fault, the kinds of state that the time did not allow are only
-        // named.
-        return has_schedules && result->problems.empty() ? ExitCode::kOk : code;
+        budget.add_crash_points(*result, machine_clock().monotonic_ns() - begin_ns);
+        return noted_signal() != 0 ? exit_code_of_signal() : code;
     }
     document["failure"] = {
         {"outcome", outcome_text(code == ExitCode::kSafetyViolation ? ProofOutcome::kSafety
@@ -416,6 +432,14 @@ ExitCode explore_faults(const ProofTask& task, const ExploreOptions& limits,
     if (!driver) return fail_to_explore(driver.error(), ExitCode::kSetupFailed);
     const bool has_schedules = limits.only != "crash-points" && limits.replay.empty() &&
                                (*driver)->describe().level == Level::kServer;
+    if (limits.only == "schedules" && !has_schedules) {
+        return fail_to_explore({Errc::kInvalidArgument,
+                                fmt::format("cannot run schedules on system {}: it is an embedded "
+                                            "engine, which has only crash points; remove --only",
+                                            system->name)},
+                               ExitCode::kUsage);
+    }
+    SearchBudget budget(limits);
     nlohmann::json document = {{"schema", "walrus.explore/v1"},
                                {"seed", limits.seed},
                                {"runs", 0},
@@ -423,24 +447,40 @@ ExitCode explore_faults(const ProofTask& task, const ExploreOptions& limits,
                                {"unavailable_faults", nlohmann::json::array()},
                                {"untried_faults", fault_names(choice->kinds)},
                                {"failure", nullptr},
-                               {"crash_points", nullptr}};
+                               {"crash_points", nullptr},
+                               {"needed_budget", nullptr}};
     ExitCode code = ExitCode::kOk;
     if (limits.only != "schedules")
         code = explore_crash_points(
             {task.scenario, *system, bases->front().text, limits, options, terminal}, has_schedules,
-            document);
+            budget, document);
     if (code == ExitCode::kUsage || code == ExitCode::kSetupFailed) return code;
     if (has_schedules && (code == ExitCode::kOk || code == ExitCode::kInconclusive)) {
         announce_schedules(*choice, *system, limits, terminal);
         ScheduleDrawer drawer(choice->kinds, nodes_of(*system), limits.seed);
+        const std::size_t kinds = choice->kinds.size();
+        const std::uint64_t begin_ns = machine_clock().monotonic_ns();
         Explorer explorer(task.scenario, std::move(*choice), *bases, limits, registry, options,
                           terminal);
         const Status done = explorer.search(drawer, end_ns);
         if (!done) return fail_to_explore(done.error(), ExitCode::kSetupFailed);
         explorer.report(document);
+        budget.add_schedules({.checked = kinds - explorer.untried_count(), .total = kinds},
+                             explorer.runs(), machine_clock().monotonic_ns() - begin_ns);
         if (explorer.exit_code() != ExitCode::kOk) code = explorer.exit_code();
     }
-    if (terminal.output == Output::kJson) fmt::print("{}\n", document.dump(1));
+    const bool needs_budget = code == ExitCode::kInconclusive && budget.is_exceeded();
+    if (needs_budget) document["needed_budget"] = budget.json();
+    if (terminal.output == Output::kJson) {
+        fmt::print("{}\n", document.dump(1));
+    } else if (needs_budget) {
+        fmt::print(
+            "inconclusive: the search is unfinished. To try every kind once, it needs about {}.\n",
+            budget.options());
+    } else if (code == ExitCode::kInconclusive && has_schedules) {
+        fmt::print(
+            "inconclusive: no failure was found, but a part of the search proved nothing.\n");
+    }
     return code;
 }
 

@@ -1,4 +1,4 @@
-"""Replays and shrinks failures of a defective store.  Usage: replay_test.py HARNESS [CLASS]"""
+"""Replays, shrinks and explores a defective store.  Usage: replay_test.py HARNESS [CLASS]"""
 
 import json
 import shutil
@@ -134,6 +134,26 @@ class Shrink(StoreCase):
         self.record(20, SCENARIO + steps(PROMOTE, KILL))
         self.assertIn("did not recur", self.harness(11, "shrink", "bundle",
                                                     "--set", "fault.0.inject=uname"))
+
+
+class Explore(StoreCase):
+    def explore(self, code, *options):
+        (self.home / "s.toml").write_text(SCENARIO)
+        return self.harness(code, "explore", "home/s.toml", "--seed", "1", *options)
+
+    def test_a_search_that_leaves_faults_untried_names_its_budget(self):
+        output = self.explore(11, "--only", "schedules", "--faults", "kill,term,restart-storm",
+                              "--runs", "1", "--for", "1h")
+        self.assertIn("it needs about --for 60m --runs 2.", output)
+
+    def test_passed_schedules_do_not_make_up_for_untried_crash_points(self):
+        self.explore(11, "--faults", "kill", "--runs", "1", "--records", "4", "--states", "1")
+
+    def test_a_search_that_would_run_nothing_is_rejected(self):
+        (self.home / "engine.toml").write_text(
+            'name = "e"\nkind = "resilience"\nsystem = [{ name = "e", driver = "walrus" }]\n')
+        self.assertIn("embedded engine", self.harness(2, "explore", "home/engine.toml",
+                                                      "--only", "schedules"))
 
 
 if __name__ == "__main__":
