@@ -295,7 +295,7 @@ Result<Task> load_task(const RunArguments& arguments, const std::string& path, D
     WALRUS_RETURN_IF_ERROR(check_secrets_supplied(*proof));
     if (arguments.seed) proof->scenario.seed = *arguments.seed;
     if (const Status runnable = check_against(proof->scenario, registry); !runnable) {
-        // A scenario with faults is meant for `run`, because `explore` ignores them.
+        // A scenario with faults is meant for `run`, because `explore` draws its own.
         if (!proof->scenario.faults.empty()) return runnable.error();
         WALRUS_RETURN_IF_ERROR(check_explorable(proof->scenario, registry));
         task.why_only_explore = runnable.error().message;

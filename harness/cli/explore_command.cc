@@ -27,7 +27,8 @@ Examples:
   walrus-harness explore scenarios/drivers/kill.toml --driver-file my-system.toml
   walrus-harness explore --driver-file my-store.toml --only crash-points --disk-model ext4
 
-The scenario supplies the system and the load. Its own faults and limits are ignored.
+The scenario supplies the system and the load. Its command faults and those of the driver file, such
+as a promotion or a compaction, join the random faults. Its other faults and its limits are ignored.
 
 A system of one node first gets a crash point search. The harness records a short run, builds the
 disk states that a kill, a power cut or an I/O error could leave at each file system call, and
@@ -102,8 +103,8 @@ ExploreCommand::ExploreCommand(CLI::App& app, std::string command_line, bool& qu
     explore->add_option("--system", limits_.system, "System to test, if the scenario has several");
     explore
         ->add_option("--faults", limits_.faults,
-                     "Comma-separated kinds of fault (default: those that the durability class "
-                     "must survive)")
+                     "Comma-separated kinds of fault, where 'command' selects your own (default: "
+                     "yours, and those that the durability class must survive)")
         ->delimiter(',')
         ->allow_extra_args(false);
     explore

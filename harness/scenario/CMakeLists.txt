@@ -3,7 +3,7 @@ walrus_room(harness_scenario COLD
           expectation.h json_keys.h network_kind.h resilience.h scale.h scenario.h scenario_json.h
           resilience_secrets.h stream_workload.h toml_text.h driver_file.h without_faults.h
           availability_limits.h operator_plan.h
-          saved_scenario.h scenario_files.h scenario_steps.h
+          saved_scenario.h scenario_files.h scenario_steps.h user_operations.h
   SOURCES expectation.cc omb/omb_driver.cc omb/omb_yaml.cc resilience_toml.cc scale.cc scenario.cc
           conditions.cc faults/gray_fault_toml.cc
           scenario_json.cc scenario_parts.cc scenario_toml.cc stream_toml.cc text_encoding.cc
@@ -11,7 +11,7 @@ walrus_room(harness_scenario COLD
           driver_file.cc faults/fault_toml.cc without_faults.cc
           availability_toml.cc suite_toml.cc steps/steps_toml.cc key_names.cc operator_plan.cc
           saved/saved_scenario.cc saved/scenario_files.cc saved/secret_files.cc toml_document.cc
-          saved/scenario_steps.cc
+          saved/scenario_steps.cc user_operations.cc
   DEPS         walrus::base walrus::harness_driver nlohmann_json::nlohmann_json
   PRIVATE_DEPS fmt::fmt tomlplusplus::tomlplusplus yaml-cpp
   TESTS        omb/omb_yaml_test.cc resilience_test.cc scenario_test.cc stream_toml_test.cc

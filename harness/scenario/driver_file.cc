@@ -31,6 +31,16 @@ Result<SystemSpec> load_driver_file(const std::string& path) {
                      path + ": a driver file must start with kind = \"driver\""};
     }
     root->erase("kind");
+    if (toml::array* operations = (*root)["fault"].as_array()) {
+        for (toml::node& operation : *operations) {
+            if (toml::node_view(operation)["kind"] == "command") continue;
+            return Error{Errc::kInvalidArgument,
+                         fmt::format("{}:{}: a [[fault]] in a driver file must have kind = "
+                                     "\"command\"; put other faults into a scenario",
+                                     path, operation.source().begin.line)};
+        }
+        root->erase("fault");  // Only `explore` reads them (user_operations.h).
+    }
     const toml::table wrapped{{"setting", std::move(*root)}};
     Problems problems(path);
     SystemSpec system{.name = std::filesystem::path(path).stem(),
@@ -39,6 +49,12 @@ Result<SystemSpec> load_driver_file(const std::string& path) {
     if (!problems.empty()) return problems.error();
     system.settings.try_emplace("driver_dir", directory_of(path));
     return system;
+}
+
+std::string find_driver_file(const std::string& file, const std::string& directory) {
+    const std::string beside = std::filesystem::path(directory) / file;
+    std::error_code error;
+    return std::filesystem::exists(beside, error) ? beside : find_shipped_file(file);
 }
 
 Status merge_driver_files(std::vector<SystemSpec>& systems, const std::string& scenario_path,
@@ -52,10 +68,7 @@ Status merge_driver_files(std::vector<SystemSpec>& systems, const std::string& s
             given != system.settings.end() && base != own)
             given->second = (base / given->second).lexically_normal();
         if (const auto file = system.settings.find("file"); file != system.settings.end()) {
-            const std::string beside = base / file->second;
-            std::error_code error;
-            auto shared = load_driver_file(
-                std::filesystem::exists(beside, error) ? beside : find_shipped_file(file->second));
+            auto shared = load_driver_file(find_driver_file(file->second, base));
             if (!shared) {
                 return Error{shared.error().code,
                              fmt::format("{}:{}: system {}: {}", scenario_path, system.line,

@@ -13,6 +13,9 @@ inline constexpr std::string_view kCommandDriver = "command";
 // Returns the system that a driver file describes.  It is named after the file.
 Result<SystemSpec> load_driver_file(const std::string& path);
 
+// Returns the path of the driver file that the setting `file` of a scenario in `directory` names.
+std::string find_driver_file(const std::string& file, const std::string& directory);
+
 // Returns true if a driver file names the built-in Kafka client.
 inline bool has_kafka_client(const SystemSpec& system) {
     const auto client = system.settings.find("native_client");

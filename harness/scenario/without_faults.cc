@@ -20,8 +20,8 @@ Result<std::string> scenario_without_faults(const ProofTask& task, const SystemS
                         std::string(durability_name(durability_of(scenario, system))));
     auto root = parse_toml(*resolved, scenario.path, overrides);
     if (!root) return std::move(root).error();
-    for (const char* key : {"availability", "fault", "fault_title", "operator", "sample_every",
-                            "seed", "system", "title"}) {
+    for (const char* key : {"availability", "directory", "fault", "fault_title", "operator",
+                            "sample_every", "seed", "system", "title"}) {
         root->erase(key_as_written(*root, key));
     }
     // Anomalies that accompany an expected one are allowed only because of the original faults.

@@ -20,6 +20,7 @@
 #include "harness/resilience/fault/fault.h"
 #include "harness/resilience/faultfs/private_mounts.h"
 #include "harness/runner/child_process.h"
+#include "harness/scenario/toml_text.h"
 #include "harness/scenario/without_faults.h"
 
 namespace walrus::harness {
@@ -32,6 +33,7 @@ struct FaultChoice {
     // The default faults that do not apply to this scenario, each with the reason.
     std::vector<std::string> inapplicable;
     OperatorPlan operator_plan;
+    UserOperations operations;  // `kinds` has kCommand once for each of them.
     bool may_add_disk = false;  // Runs may give each broker a second disk, to move replicas to.
 };
 
@@ -84,9 +86,33 @@ LoadShape load_shape(const ResilienceScenario& scenario, const SystemSpec& syste
             .busy_disks = fills_disks ? scenario.disks : 1};
 }
 
+// Adds the user's operations to the choice, unless `names` is a list of faults without "command".
+Status add_operations(const ProofTask& task, const SystemSpec& system,
+                      const std::vector<std::string>& names, FaultChoice& choice) {
+    if (!names.empty() && std::ranges::count(names, fault_name(FaultKind::kCommand)) == 0)
+        return {};
+    auto operations = read_user_operations(task, system);
+    if (!operations) return std::move(operations).error();
+    if (operations->all.empty() && !names.empty()) {
+        return Error{Errc::kInvalidArgument,
+                     "--faults: command needs a [[fault]] with kind = \"command\" in the scenario "
+                     "or in the driver file"};
+    }
+    if (!operations->all.empty() && names.empty() &&
+        !check_of(task.scenario.check, system.name).expect.empty()) {
+        choice.inapplicable.emplace_back(
+            "command, because the scenario expects anomalies from its faults; name it in --faults");
+        return {};
+    }
+    choice.operations = std::move(*operations);
+    choice.kinds.insert(choice.kinds.end(), choice.operations.all.size(), FaultKind::kCommand);
+    return {};
+}
+
 // Returns the kinds of fault to draw from.  Fails if the user names one that cannot be drawn.
-Result<FaultChoice> kinds_to_draw(const ResilienceScenario& scenario, const SystemSpec& system,
+Result<FaultChoice> kinds_to_draw(const ProofTask& task, const SystemSpec& system,
                                   const ExploreOptions& limits) {
+    const ResilienceScenario& scenario = task.scenario;
     const std::vector<std::string>& names = limits.faults;
     const auto plan = choose_operations(scenario, system, limits);
     if (!plan) return plan.error();
@@ -123,7 +149,8 @@ Result<FaultChoice> kinds_to_draw(const ResilienceScenario& scenario, const Syst
     for (const std::string& name : names) {
         const auto kind = parse_fault_kind(name);
         if (!kind) return Error{Errc::kInvalidArgument, "--faults: " + kind.error().message};
-        if (*kind == FaultKind::kCommand || least_nodes(*kind) > nodes_of(system)) {
+        if (*kind == FaultKind::kCommand) continue;
+        if (least_nodes(*kind) > nodes_of(system)) {
             return Error{Errc::kInvalidArgument,
                          fmt::format("--faults: {} cannot be drawn for a system of {} node(s)",
                                      name, nodes_of(system))};
@@ -134,6 +161,7 @@ Result<FaultChoice> kinds_to_draw(const ResilienceScenario& scenario, const Syst
         }
         kinds.push_back(*kind);
     }
+    WALRUS_RETURN_IF_ERROR(add_operations(task, system, names, choice));
     if (std::ranges::any_of(kinds, needs_proxy) && std::ranges::any_of(kinds, needs_namespaces)) {
         return Error{Errc::kInvalidArgument,
                      "--faults: some of these faults need a proxy and others need namespaces; "
@@ -142,9 +170,12 @@ Result<FaultChoice> kinds_to_draw(const ResilienceScenario& scenario, const Syst
     return choice;
 }
 
-std::vector<std::string_view> fault_names(const std::vector<FaultKind>& kinds) {
-    std::vector<std::string_view> names(kinds.size());
-    std::ranges::transform(kinds, names.begin(), fault_name);
+// Returns the names of the built-in faults, and the labels of the user's operations.
+std::vector<std::string> fault_names(const FaultChoice& choice) {
+    std::vector<std::string> names;
+    for (const FaultKind kind : choice.kinds)
+        if (kind != FaultKind::kCommand) names.emplace_back(fault_name(kind));
+    for (const UserOperation& operation : choice.operations.all) names.push_back(operation.label);
     return names;
 }
 
@@ -155,7 +186,8 @@ public:
              const Registry& registry, const RunOptions& options, const Terminal& terminal)
         : scenario_(scenario),
           unavailable_(std::move(choice.unavailable)),
-          untried_(std::move(choice.kinds)),
+          untried_(fault_names(choice)),
+          command_directory_(choice.operations.directory),
           operator_plan_(std::move(choice.operator_plan)),
           may_add_disk_(choice.may_add_disk),
           bases_(std::move(bases)),
@@ -205,7 +237,7 @@ public:
         }
         if (!failure_ && !untried_.empty()) {
             fmt::print("These faults were not tried, or only in runs that proved nothing: {}.\n",
-                       fmt::join(fault_names(untried_), ", "));
+                       fmt::join(untried_, ", "));
         }
         if (failure_) fmt::print("{}", failure_->text());
     }
@@ -226,7 +258,8 @@ private:
     void note_tried(const FaultSchedule& schedule, const History& history) {
         for (const DrawnFault& fault : schedule) {
             if (std::ranges::count(history.faults, fault_name(fault.kind), &FaultRecord::kind) > 0)
-                std::erase(untried_, fault.kind);
+                std::erase(untried_, fault.label.empty() ? fault_name(fault.kind)
+                                                         : std::string_view(fault.label));
         }
     }
 
@@ -247,7 +280,11 @@ private:
         // Pairs of runs alternate, so that each base text is used with one disk and with two.
         const bool has_two_disks = may_add_disk_ && run_index % 4 < 2 &&
                                    ("\n" + base).find("\ndisks = ") == std::string::npos;
-        return fmt::format("seed = {}\n{}{}{}{}{}", seed,
+        const std::string directory =
+            has([](FaultKind kind) { return kind == FaultKind::kCommand; })
+                ? fmt::format("directory = {}\n", toml_string(command_directory_))
+                : "";
+        return fmt::format("seed = {}\n{}{}{}{}{}{}", seed, directory,
                            adds_disk       ? "disk = \"2GiB\"\n"
                            : has_two_disks ? "disks = 2\n"
                                            : "",
@@ -261,13 +298,14 @@ private:
         return {{"runs", runs_},
                 {"passed", passed_},
                 {"unavailable_faults", unavailable_},
-                {"untried_faults", fault_names(untried_)},
+                {"untried_faults", untried_},
                 {"failure", failure_ ? failure_->json() : nlohmann::json()}};
     }
 
     const ResilienceScenario& scenario_;
     const std::vector<std::string> unavailable_;
-    std::vector<FaultKind> untried_;  // The kinds that no passed run has had yet.
+    std::vector<std::string> untried_;  // The faults that no passed run has had yet.
+    const std::string command_directory_;
     const OperatorPlan operator_plan_;
     const bool may_add_disk_;
     const std::vector<BaseScenario> bases_;  // The runs use them in turn.
@@ -400,7 +438,7 @@ void announce_schedules(const FaultChoice& choice, const SystemSpec& system,
                         const ExploreOptions& limits, const Terminal& terminal) {
     if (!terminal.is_quiet) {
         fmt::print(stderr, "Exploring {} with --seed {} and the faults {}.\n", system.name,
-                   limits.seed, fmt::join(fault_names(choice.kinds), ", "));
+                   limits.seed, fmt::join(fault_names(choice), ", "));
         if (choice.operator_plan.is_active()) {
             fmt::print(stderr, "During the faults, an operator draws {}.\n",
                        fmt::join(operation_names(choice.operator_plan), ", "));
@@ -424,7 +462,7 @@ ExitCode explore_faults(const ProofTask& task, const ExploreOptions& limits,
     const std::uint64_t end_ns = machine_clock().monotonic_ns() + limits.duration_ns;
     const auto system = system_to_explore(task.scenario, limits.system);
     if (!system) return fail_to_explore(system.error(), ExitCode::kUsage);
-    auto choice = kinds_to_draw(task.scenario, *system, limits);
+    auto choice = kinds_to_draw(task, *system, limits);
     if (!choice) return fail_to_explore(choice.error(), ExitCode::kUsage);
     const auto bases = base_scenarios(task, *system, limits.max_record_bytes);
     if (!bases) return fail_to_explore(bases.error(), ExitCode::kUsage);
@@ -445,7 +483,7 @@ ExitCode explore_faults(const ProofTask& task, const ExploreOptions& limits,
                                {"runs", 0},
                                {"passed", 0},
                                {"unavailable_faults", nlohmann::json::array()},
-                               {"untried_faults", fault_names(choice->kinds)},
+                               {"untried_faults", fault_names(*choice)},
                                {"failure", nullptr},
                                {"crash_points", nullptr},
                                {"needed_budget", nullptr}};
@@ -457,7 +495,8 @@ ExitCode explore_faults(const ProofTask& task, const ExploreOptions& limits,
     if (code == ExitCode::kUsage || code == ExitCode::kSetupFailed) return code;
     if (has_schedules && (code == ExitCode::kOk || code == ExitCode::kInconclusive)) {
         announce_schedules(*choice, *system, limits, terminal);
-        ScheduleDrawer drawer(choice->kinds, nodes_of(*system), limits.seed);
+        ScheduleDrawer drawer(choice->kinds, nodes_of(*system), limits.seed,
+                              choice->operations.all);
         const std::size_t kinds = choice->kinds.size();
         const std::uint64_t begin_ns = machine_clock().monotonic_ns();
         Explorer explorer(task.scenario, std::move(*choice), *bases, limits, registry, options,

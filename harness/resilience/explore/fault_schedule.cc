@@ -92,6 +92,13 @@ FaultKind ScheduleDrawer::next_kind() {
 
 DrawnFault ScheduleDrawer::draw(FaultKind kind) {
     DrawnFault fault{.kind = kind, .pause_ms = 100 + random_.below(900)};
+    if (kind == FaultKind::kCommand) {
+        const UserOperation& operation = operations_[next_operation_++ % operations_.size()];
+        fault.duration_ms = operation.duration_ms;
+        fault.extra_keys = operation.keys;
+        fault.label = operation.label;
+        return fault;
+    }
     // A node that still runs must be cut off for longer than the failure detector needs.
     const bool is_short = stops_node(kind) || kind == FaultKind::kEioOnSync;
     fault.duration_ms = is_short ? 100 + random_.below(1'200) : 1'000 + random_.below(3'000);
@@ -179,13 +186,18 @@ std::string schedule_toml(const FaultSchedule& schedule) {
     for (const DrawnFault& fault : schedule) {
         at_ms += fault.pause_ms;
         // With after_acks, the fault waits until the system has recovered from the previous one.
-        text += fmt::format(
-            "\n[[fault]]\nkind = \"{}\"\ntarget = \"{}\"\n{}at = \"{}ms\"\nafter_acks = 20\n"
-            "duration = \"{}ms\"\n{}{}",
-            fault_name(fault.kind),
-            fault.node ? fmt::format("n{}", *fault.node + 1) : std::string(role_name(fault.target)),
-            fault.target == Role::kFollower ? "most = 1\n" : "", at_ms, fault.duration_ms,
-            fault.lasts ? "lasts = true\n" : "", fault.extra_keys);
+        const std::string start = fmt::format("at = \"{}ms\"\nafter_acks = 20\n", at_ms);
+        if (fault.kind == FaultKind::kCommand) {
+            text += fmt::format("\n[[fault]]\n{}{}", fault.extra_keys, start);
+        } else {
+            text += fmt::format(
+                "\n[[fault]]\nkind = \"{}\"\ntarget = \"{}\"\n{}{}duration = \"{}ms\"\n{}{}",
+                fault_name(fault.kind),
+                fault.node ? fmt::format("n{}", *fault.node + 1)
+                           : std::string(role_name(fault.target)),
+                fault.target == Role::kFollower ? "most = 1\n" : "", start, fault.duration_ms,
+                fault.lasts ? "lasts = true\n" : "", fault.extra_keys);
+        }
         at_ms += fault.duration_ms;
     }
     return text;

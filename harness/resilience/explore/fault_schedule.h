@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "harness/scenario/resilience.h"
+#include "harness/scenario/user_operations.h"
 #include "walrus/base/random.h"
 
 namespace walrus::harness {
@@ -19,6 +20,7 @@ struct DrawnFault {
     bool lasts = false;
     std::string extra_keys = {};             // TOML lines that only this kind of fault has.
     std::optional<std::uint32_t> node = {};  // It replaces `target`.
+    std::string label = {};  // The name of a user's operation, whose keys are all in `extra_keys`.
 
     bool operator==(const DrawnFault&) const = default;
 };
@@ -38,9 +40,13 @@ struct LoadShape {
 // Every kind is used once before any is used again.
 class ScheduleDrawer {
 public:
-    // `kinds` must not be empty.
-    ScheduleDrawer(std::vector<FaultKind> kinds, std::uint32_t nodes, std::uint64_t seed)
-        : kinds_(std::move(kinds)), nodes_(nodes), random_(seed) {}
+    // `kinds` must not be empty.  It has kCommand once for each of the user's operations.
+    ScheduleDrawer(std::vector<FaultKind> kinds, std::uint32_t nodes, std::uint64_t seed,
+                   std::vector<UserOperation> operations = {})
+        : kinds_(std::move(kinds)),
+          operations_(std::move(operations)),
+          nodes_(nodes),
+          random_(seed) {}
 
     // Draws the schedule of a run that has this load.
     FaultSchedule next(const LoadShape& load = {});
@@ -55,6 +61,8 @@ private:
     void draw_network_limits(DrawnFault& fault);
 
     const std::vector<FaultKind> kinds_;
+    const std::vector<UserOperation> operations_;
+    std::size_t next_operation_ = 0;  // The operations take turns.
     const std::uint32_t nodes_;
     LoadShape load_;  // This is the load of the schedule that is being drawn.
     SeededRandom random_;

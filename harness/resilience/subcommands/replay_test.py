@@ -149,6 +149,16 @@ class Explore(StoreCase):
     def test_passed_schedules_do_not_make_up_for_untried_crash_points(self):
         self.explore(11, "--faults", "kill", "--runs", "1", "--records", "4", "--states", "1")
 
+    def test_an_operation_of_the_driver_file_is_drawn_and_shrunk(self):
+        (self.home / "store.py").write_text(STORE.replace("Path(__file__)", "log"))
+        (self.home / "promote.sh").write_text('touch "$1/promoted-flag"\n')
+        (self.home / "store.toml").write_text(
+            DRIVER + steps(PROMOTE.replace(".sh", ".sh {data}") + '\ntarget = "n1"'))
+        self.assertIn("to 2 faults (command, kill)", self.explore(
+            20, "--only", "schedules", "--faults", "kill,command", "--out", "found"))
+        shutil.rmtree(self.home)
+        self.assertIn("same as recorded", self.harness(20, "replay", "found"))
+
     def test_a_search_that_would_run_nothing_is_rejected(self):
         (self.home / "engine.toml").write_text(
             'name = "e"\nkind = "resilience"\nsystem = [{ name = "e", driver = "walrus" }]\n')
