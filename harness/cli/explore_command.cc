@@ -13,6 +13,9 @@
 #include "harness/metrics/paced_clock.h"
 #include "harness/runner/child_process.h"
 #include "harness/scenario/driver_file.h"
+#include "harness/scenario/saved_scenario.h"
+#include "harness/scenario/scenario_files.h"
+#include "harness/scenario/toml_text.h"
 
 namespace walrus::harness {
 namespace {
@@ -23,17 +26,18 @@ Examples:
   walrus-harness explore mine.toml --faults kill,power-loss --seed 7
   walrus-harness explore scenarios/drivers/kill.toml --driver-file my-system.toml
   walrus-harness explore --driver-file my-store.toml --only crash-points --disk-model ext4
-  walrus-harness explore --replay found/finding-1
 
-The scenario supplies the system and the load. Its own faults and limits are ignored.
+The scenario supplies the system and the load. Its command faults and those of the driver file, such
+as a promotion or a compaction, join the random faults. Its other faults and its limits are ignored.
 
 A system of one node first gets a crash point search. The harness records a short run, builds the
 disk states that a kill, a power cut or an I/O error could leave at each file system call, and
 starts the system on each state. If that finds nothing, random fault schedules follow. The first
 run that fails is shrunk to the fewest faults that still fail, and saved as failure.toml.
 
-Exit codes: 0 passed, 11 a check proved nothing or a fault is unavailable on this host,
-20 safety violation, 21 liveness violation, 22 setup failed.)";
+Exit codes: 0 every kind of crash point and of fault was tried and passed, 11 the search is
+unfinished, a run proved nothing or a fault is unavailable on this host, 20 safety violation,
+21 liveness violation, 22 setup failed. An unfinished search prints the budget that it needs.)";
 
 // The scenario of a driver file that is explored without one.
 constexpr const char* kDefaultExplored = R"(name = "explore"
@@ -99,8 +103,8 @@ ExploreCommand::ExploreCommand(CLI::App& app, std::string command_line, bool& qu
     explore->add_option("--system", limits_.system, "System to test, if the scenario has several");
     explore
         ->add_option("--faults", limits_.faults,
-                     "Comma-separated kinds of fault (default: those that the durability class "
-                     "must survive)")
+                     "Comma-separated kinds of fault, where 'command' selects your own (default: "
+                     "yours, and those that the durability class must survive)")
         ->delimiter(',')
         ->allow_extra_args(false);
     explore
@@ -146,9 +150,9 @@ void ExploreCommand::add_crash_point_options(CLI::App& explore) {
                     "Maximum number of crash states to check (default: no limit)")
         ->check(CLI::Range(std::int64_t{1}, INT64_MAX));
     explore
-        .add_option(
-            "--replay", limits_.replay,
-            "Start the system on the disk state in this directory of a finding, and check it")
+        .add_option("--replay", limits_.replay,
+                    "Check the disk state of this finding as 'replay' does, but with the original "
+                    "scripts instead of the finding's copies")
         ->check(CLI::ExistingDirectory)
         ->excludes("--only");
 }
@@ -163,7 +167,13 @@ Result<ProofTask> ExploreCommand::prepare(const Registry& registry) {
     limits_.shrink_ns = *shrink_ns;
     limits_.seed = seed_.value_or(SystemRandom().below(1'000'000'000));
     options_.executable = std::filesystem::read_symlink("/proc/self/exe");
-    if (scenario_.empty() && !limits_.replay.empty()) scenario_ = limits_.replay + "/scenario.toml";
+    if (scenario_.empty() && !limits_.replay.empty()) {
+        scenario_ = limits_.replay + "/scenario.toml";
+        const auto files = read_files_record(limits_.replay);
+        if (!files) return files.error();
+        if (std::error_code error; *files && std::filesystem::exists((*files)->original, error))
+            overrides_.insert(overrides_.begin(), "directory=" + toml_string((*files)->original));
+    }
     if (scenario_.empty() && driver_file_.empty())
         return Error{Errc::kInvalidArgument, "explore needs a scenario, --driver-file or --replay"};
     if (!disk_model_.empty()) overrides_.push_back("disk_model=" + disk_model_);
@@ -172,6 +182,7 @@ Result<ProofTask> ExploreCommand::prepare(const Registry& registry) {
         overrides_.insert(overrides_.begin(), replace_systems_with(driver_file_));
     auto task = load_explored(scenario_, overrides_);
     if (!task) return task;
+    WALRUS_RETURN_IF_ERROR(check_secrets_supplied(*task));
     const Status usable = limits_.only == "schedules" ? check_against(task->scenario, registry)
                                                       : check_explorable(task->scenario, registry);
     if (usable) return task;

@@ -31,6 +31,16 @@ Result<SystemSpec> load_driver_file(const std::string& path) {
                      path + ": a driver file must start with kind = \"driver\""};
     }
     root->erase("kind");
+    if (toml::array* operations = (*root)["fault"].as_array()) {
+        for (toml::node& operation : *operations) {
+            if (toml::node_view(operation)["kind"] == "command") continue;
+            return Error{Errc::kInvalidArgument,
+                         fmt::format("{}:{}: a [[fault]] in a driver file must have kind = "
+                                     "\"command\"; put other faults into a scenario",
+                                     path, operation.source().begin.line)};
+        }
+        root->erase("fault");  // Only `explore` reads them (user_operations.h).
+    }
     const toml::table wrapped{{"setting", std::move(*root)}};
     Problems problems(path);
     SystemSpec system{.name = std::filesystem::path(path).stem(),
@@ -41,15 +51,24 @@ Result<SystemSpec> load_driver_file(const std::string& path) {
     return system;
 }
 
-Status merge_driver_files(std::vector<SystemSpec>& systems, const std::string& scenario_path) {
+std::string find_driver_file(const std::string& file, const std::string& directory) {
+    const std::string beside = std::filesystem::path(directory) / file;
+    std::error_code error;
+    return std::filesystem::exists(beside, error) ? beside : find_shipped_file(file);
+}
+
+Status merge_driver_files(std::vector<SystemSpec>& systems, const std::string& scenario_path,
+                          const std::string& directory) {
+    const std::filesystem::path own = std::filesystem::path(scenario_path).parent_path();
+    const std::filesystem::path base = directory.empty() ? own : std::filesystem::path(directory);
     for (SystemSpec& system : systems) {
         if (system.driver != kCommandDriver) continue;
+        // Without the key `directory`, a relative driver_dir starts at the working directory.
+        if (const auto given = system.settings.find("driver_dir");
+            given != system.settings.end() && base != own)
+            given->second = (base / given->second).lexically_normal();
         if (const auto file = system.settings.find("file"); file != system.settings.end()) {
-            const std::string beside =
-                std::filesystem::path(scenario_path).parent_path() / file->second;
-            std::error_code error;
-            auto shared = load_driver_file(
-                std::filesystem::exists(beside, error) ? beside : find_shipped_file(file->second));
+            auto shared = load_driver_file(find_driver_file(file->second, base));
             if (!shared) {
                 return Error{shared.error().code,
                              fmt::format("{}:{}: system {}: {}", scenario_path, system.line,
@@ -58,7 +77,7 @@ Status merge_driver_files(std::vector<SystemSpec>& systems, const std::string& s
             system.settings.erase(file);
             system.settings.merge(shared->settings);
         }
-        system.settings.try_emplace("driver_dir", directory_of(scenario_path));
+        system.settings.try_emplace("driver_dir", directory_of(base / "scenario.toml"));
     }
     return {};
 }

@@ -13,6 +13,7 @@
 #include "harness/runner/child_process.h"
 #include "harness/runner/workspace.h"
 #include "harness/scenario/resilience_secrets.h"
+#include "harness/scenario/saved_scenario.h"
 
 namespace walrus::harness {
 namespace {
@@ -95,6 +96,31 @@ Result<CrashSearchResult> run_crash_job(const CrashStage& stage, const Job& job,
     }
 }
 
+// Adds a problem if the recorded run was cut short, because code that it missed has no kinds.
+void note_short_recording(const ExploreOptions& limits, CrashSearchResult& result) {
+    if (result.records < limits.records && result.problems.empty()) {
+        result.problems.insert(
+            fmt::format("Only {} of {} appends were recorded in a third of --for. Raise --for, or "
+                        "lower --records.",
+                        format_count(result.records), format_count(limits.records)));
+    }
+}
+
+// Completes the directory of each finding, so that it can be replayed on another host.
+Status save_finding_files(const CrashStage& stage, const CrashSearchResult& result) {
+    auto scenario = parse_resilience(stage.scenario_text, stage.scenario.path);
+    if (!scenario) return std::move(scenario).error();
+    const ProofTask task{std::move(*scenario), stage.scenario_text, {}};
+    for (const CrashFinding& finding : result.findings) {
+        WALRUS_RETURN_IF_ERROR(save_scenario(task, finding.directory + "/scenario.toml",
+                                             "The system of this finding. To start it on the saved "
+                                             "state: walrus-harness replay FINDING"));
+        WALRUS_RETURN_IF_ERROR(
+            write_whole_file(finding.directory + "/symptom.txt", finding.symptom + "\n"));
+    }
+    return {};
+}
+
 }  // namespace
 
 std::string CrashStage::why_inapplicable() const {
@@ -111,7 +137,7 @@ std::string CrashStage::why_inapplicable() const {
 Result<CrashSearchResult> CrashStage::run(bool leaves_time) const {
     const std::string& output = options.bundle_directory;
     std::error_code ignored;
-    if (std::filesystem::exists(output + "/finding-1", ignored))
+    if (limits.replay.empty() && std::filesystem::exists(output + "/finding-1", ignored))
         return Error{Errc::kAlreadyExists,
                      fmt::format("{} already contains findings; choose another --out", output)};
     const auto workspace = Workspace::create(output, options.data_directory,
@@ -149,6 +175,8 @@ Result<CrashSearchResult> CrashStage::run(bool leaves_time) const {
     std::filesystem::remove(*directory, ignored);
     workspace->close();
     if (!result || !limits.replay.empty()) return result;
+    note_short_recording(limits, *result);
+    WALRUS_RETURN_IF_ERROR(save_finding_files(*this, *result));
     WALRUS_RETURN_IF_ERROR(
         write_whole_file(output + "/crash-points.json", nlohmann::json(*result).dump(1) + "\n"));
     WALRUS_RETURN_IF_ERROR(write_whole_file(output + "/crash-points.html",

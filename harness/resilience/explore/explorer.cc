@@ -4,7 +4,6 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <filesystem>
 #include <nlohmann/json.hpp>
 
 #include "harness/driver/external_cluster.h"
@@ -16,32 +15,16 @@
 #include "harness/resilience/explore/crash_stage.h"
 #include "harness/resilience/explore/fault_schedule.h"
 #include "harness/resilience/explore/operation_choice.h"
+#include "harness/resilience/explore/search_budget.h"
+#include "harness/resilience/explore/shrinker.h"
 #include "harness/resilience/fault/fault.h"
 #include "harness/resilience/faultfs/private_mounts.h"
-#include "harness/resilience/history/operation_checker.h"
-#include "harness/resilience/proof_runner.h"
-#include "harness/resilience/run_headline.h"
 #include "harness/runner/child_process.h"
-#include "harness/scenario/resilience_secrets.h"
+#include "harness/scenario/toml_text.h"
 #include "harness/scenario/without_faults.h"
 
 namespace walrus::harness {
 namespace {
-
-// Real processes do not replay exactly, so a smaller schedule gets more than one chance to fail.
-constexpr int kShrinkAttempts = 2;
-constexpr int kConfirmationRuns = 2;
-
-// What one run showed.
-struct Trial {
-    FaultSchedule schedule;
-    std::uint64_t seed = 0;
-    ProofOutcome outcome = ProofOutcome::kInvalid;
-    std::string sentence = {};
-    std::string bundle = {};  // It is kept only if the run did not pass.
-
-    bool is_violation() const { return outcome >= ProofOutcome::kLiveness; }
-};
 
 struct FaultChoice {
     std::vector<FaultKind> kinds;
@@ -50,6 +33,7 @@ struct FaultChoice {
     // The default faults that do not apply to this scenario, each with the reason.
     std::vector<std::string> inapplicable;
     OperatorPlan operator_plan;
+    UserOperations operations;  // `kinds` has kCommand once for each of them.
     bool may_add_disk = false;  // Runs may give each broker a second disk, to move replicas to.
 };
 
@@ -102,9 +86,33 @@ LoadShape load_shape(const ResilienceScenario& scenario, const SystemSpec& syste
             .busy_disks = fills_disks ? scenario.disks : 1};
 }
 
+// Adds the user's operations to the choice, unless `names` is a list of faults without "command".
+Status add_operations(const ProofTask& task, const SystemSpec& system,
+                      const std::vector<std::string>& names, FaultChoice& choice) {
+    if (!names.empty() && std::ranges::count(names, fault_name(FaultKind::kCommand)) == 0)
+        return {};
+    auto operations = read_user_operations(task, system);
+    if (!operations) return std::move(operations).error();
+    if (operations->all.empty() && !names.empty()) {
+        return Error{Errc::kInvalidArgument,
+                     "--faults: command needs a [[fault]] with kind = \"command\" in the scenario "
+                     "or in the driver file"};
+    }
+    if (!operations->all.empty() && names.empty() &&
+        !check_of(task.scenario.check, system.name).expect.empty()) {
+        choice.inapplicable.emplace_back(
+            "command, because the scenario expects anomalies from its faults; name it in --faults");
+        return {};
+    }
+    choice.operations = std::move(*operations);
+    choice.kinds.insert(choice.kinds.end(), choice.operations.all.size(), FaultKind::kCommand);
+    return {};
+}
+
 // Returns the kinds of fault to draw from.  Fails if the user names one that cannot be drawn.
-Result<FaultChoice> kinds_to_draw(const ResilienceScenario& scenario, const SystemSpec& system,
+Result<FaultChoice> kinds_to_draw(const ProofTask& task, const SystemSpec& system,
                                   const ExploreOptions& limits) {
+    const ResilienceScenario& scenario = task.scenario;
     const std::vector<std::string>& names = limits.faults;
     const auto plan = choose_operations(scenario, system, limits);
     if (!plan) return plan.error();
@@ -141,7 +149,8 @@ Result<FaultChoice> kinds_to_draw(const ResilienceScenario& scenario, const Syst
     for (const std::string& name : names) {
         const auto kind = parse_fault_kind(name);
         if (!kind) return Error{Errc::kInvalidArgument, "--faults: " + kind.error().message};
-        if (*kind == FaultKind::kCommand || least_nodes(*kind) > nodes_of(system)) {
+        if (*kind == FaultKind::kCommand) continue;
+        if (least_nodes(*kind) > nodes_of(system)) {
             return Error{Errc::kInvalidArgument,
                          fmt::format("--faults: {} cannot be drawn for a system of {} node(s)",
                                      name, nodes_of(system))};
@@ -152,6 +161,7 @@ Result<FaultChoice> kinds_to_draw(const ResilienceScenario& scenario, const Syst
         }
         kinds.push_back(*kind);
     }
+    WALRUS_RETURN_IF_ERROR(add_operations(task, system, names, choice));
     if (std::ranges::any_of(kinds, needs_proxy) && std::ranges::any_of(kinds, needs_namespaces)) {
         return Error{Errc::kInvalidArgument,
                      "--faults: some of these faults need a proxy and others need namespaces; "
@@ -160,9 +170,12 @@ Result<FaultChoice> kinds_to_draw(const ResilienceScenario& scenario, const Syst
     return choice;
 }
 
-std::vector<std::string_view> fault_names(const std::vector<FaultKind>& kinds) {
-    std::vector<std::string_view> names(kinds.size());
-    std::ranges::transform(kinds, names.begin(), fault_name);
+// Returns the names of the built-in faults, and the labels of the user's operations.
+std::vector<std::string> fault_names(const FaultChoice& choice) {
+    std::vector<std::string> names;
+    for (const FaultKind kind : choice.kinds)
+        if (kind != FaultKind::kCommand) names.emplace_back(fault_name(kind));
+    for (const UserOperation& operation : choice.operations.all) names.push_back(operation.label);
     return names;
 }
 
@@ -173,69 +186,48 @@ public:
              const Registry& registry, const RunOptions& options, const Terminal& terminal)
         : scenario_(scenario),
           unavailable_(std::move(choice.unavailable)),
-          untried_(std::move(choice.kinds)),
+          untried_(fault_names(choice)),
+          command_directory_(choice.operations.directory),
           operator_plan_(std::move(choice.operator_plan)),
           may_add_disk_(choice.may_add_disk),
           bases_(std::move(bases)),
           limits_(limits),
-          registry_(registry),
-          options_(options),
-          terminal_(terminal) {}
+          runner_{scenario.path, registry, options, terminal} {}
 
-    // Fails if a run could not be set up.
+    // Runs schedules until one fails, and shrinks that.  Fails if a run could not be set up.
     Status search(ScheduleDrawer& drawer, std::uint64_t end_ns) {
-        while (!failure_ && runs_ < limits_.max_runs && noted_signal() == 0 &&
+        while (runs_ < limits_.max_runs && noted_signal() == 0 &&
                (runs_ == 0 || clock_.monotonic_ns() < end_ns)) {
             const std::uint64_t seed = (limits_.seed + runs_) & INT64_MAX;
-            auto trial =
-                run(drawer.next(base_of(seed).load), seed, fmt::format("run-{}", runs_ + 1));
+            const FaultSchedule schedule = drawer.next(base_of(seed).load);
+            auto task = runner_.parse(scenario_text(schedule, seed));
+            if (!task) return std::move(task).error();
+            auto trial = runner_.run(std::move(*task), fmt::format("run-{}", runs_ + 1));
             if (noted_signal() != 0) break;
             if (!trial) return std::move(trial).error();
             ++runs_;
-            for (const DrawnFault& fault : trial->schedule) std::erase(untried_, fault.kind);
-            if (trial->outcome == ProofOutcome::kPassed) ++passed_;
-            if (trial->is_violation()) failure_ = std::move(*trial);
+            const FailureSignature signature(trial->run.judgement);
+            if (signature.outcome == ProofOutcome::kPassed) {
+                ++passed_;
+                note_tried(schedule, trial->run.history);
+            }
+            if (!signature.is_violation()) continue;
+            failure_.emplace(runner_, ShrinkOptions{.duration_ns = limits_.shrink_ns}, signature,
+                             fmt::format("walrus-harness explore found this {} with --seed {}.",
+                                         signature.text(), limits_.seed));
+            return failure_->shrink(std::move(*trial));
         }
         return {};
     }
 
-    // Shrinks the failure, if there is one.  The file is rewritten after each step.
-    Status shrink() {
-        if (!failure_) return {};
-        original_faults_ = failure_->schedule.size();
-        WALRUS_RETURN_IF_ERROR(save_failure());
-        const std::uint64_t end_ns = clock_.monotonic_ns() + limits_.shrink_ns;
-        const auto has_time = [&] { return noted_signal() == 0 && clock_.monotonic_ns() < end_ns; };
-        Status saved;
-        const auto still_fails = [&](const FaultSchedule& candidate) {
-            for (int attempt = 0; attempt < kShrinkAttempts && has_time(); ++attempt) {
-                auto trial = fails_again(candidate);
-                if (!trial) continue;
-                failure_ = std::move(trial);
-                saved = save_failure();
-                return true;
-            }
-            return false;
-        };
-        if (operator_plan_.is_active()) {
-            const OperatorPlan plan = std::exchange(operator_plan_, {});
-            if (!still_fails(failure_->schedule)) operator_plan_ = plan;
-        }
-        shrink_schedule(failure_->schedule, still_fails);
-        for (; replays_ < kConfirmationRuns && has_time(); ++replays_) {
-            if (fails_again(failure_->schedule)) ++reproduced_;
-        }
-        return saved;
-    }
-
     // Adds the result to `document` if the output is JSON, and otherwise prints it.
     void report(nlohmann::json& document) const {
-        if (terminal_.output == Output::kJson) return document.update(result_json());
+        if (runner_.terminal.output == Output::kJson) return document.update(result_json());
         fmt::print("{} of {} runs passed, with --seed {}.\n", passed_, runs_, limits_.seed);
         const std::uint64_t unproven = runs_ - passed_ - (failure_ ? 1 : 0);
         if (unproven > 0) {
             fmt::print("{} of the runs proved nothing. See the reports in {}.\n", unproven,
-                       options_.bundle_directory);
+                       runner_.options.bundle_directory);
         }
         if (!unavailable_.empty()) {
             fmt::print(
@@ -244,36 +236,32 @@ public:
                 unavailable_.size());
         }
         if (!failure_ && !untried_.empty()) {
-            fmt::print("The search ended before it tried {}.\n",
-                       fmt::join(fault_names(untried_), ", "));
+            fmt::print("These faults were not tried, or only in runs that proved nothing: {}.\n",
+                       fmt::join(untried_, ", "));
         }
-        if (!failure_) return;
-        const std::size_t faults = failure_->schedule.size();
-        fmt::print(
-            "{}: {}.\nThe schedule {} ({}). {}.\nreport: {}/report.html\n"
-            "To reproduce it: walrus-harness run {}\n",
-            outcome_text(failure_->outcome), failure_->sentence,
-            faults < original_faults_
-                ? fmt::format("was shrunk from {} to {} faults", original_faults_, faults)
-                : "kept all its faults",
-            schedule_summary(failure_->schedule),
-            replays_ > 0
-                ? fmt::format("It failed again in {} of {} further runs", reproduced_, replays_)
-                : "No time was left to repeat it (--shrink-for)",
-            failure_->bundle, failure_path());
+        if (failure_) fmt::print("{}", failure_->text());
     }
 
     ExitCode exit_code() const {
-        if (failure_) {
-            return failure_->outcome == ProofOutcome::kSafety ? ExitCode::kSafetyViolation
-                                                              : ExitCode::kLivenessViolation;
-        }
+        if (failure_) return failure_->exit_code();
         if (noted_signal() != 0) return exit_code_of_signal();
-        return passed_ == runs_ && unavailable_.empty() ? ExitCode::kOk : ExitCode::kInconclusive;
+        return passed_ == runs_ && unavailable_.empty() && untried_.empty()
+                   ? ExitCode::kOk
+                   : ExitCode::kInconclusive;
     }
 
+    std::uint64_t runs() const { return runs_; }
+    std::size_t untried_count() const { return untried_.size(); }
+
 private:
-    std::string failure_path() const { return options_.bundle_directory + "/failure.toml"; }
+    // Marks the kinds as tried that a passed run has really injected.
+    void note_tried(const FaultSchedule& schedule, const History& history) {
+        for (const DrawnFault& fault : schedule) {
+            if (std::ranges::count(history.faults, fault_name(fault.kind), &FaultRecord::kind) > 0)
+                std::erase(untried_, fault.label.empty() ? fault_name(fault.kind)
+                                                         : std::string_view(fault.label));
+        }
+    }
 
     const BaseScenario& base_of(std::uint64_t seed) const {
         return bases_[(seed - limits_.seed) % bases_.size()];
@@ -292,7 +280,11 @@ private:
         // Pairs of runs alternate, so that each base text is used with one disk and with two.
         const bool has_two_disks = may_add_disk_ && run_index % 4 < 2 &&
                                    ("\n" + base).find("\ndisks = ") == std::string::npos;
-        return fmt::format("seed = {}\n{}{}{}{}{}", seed,
+        const std::string directory =
+            has([](FaultKind kind) { return kind == FaultKind::kCommand; })
+                ? fmt::format("directory = {}\n", toml_string(command_directory_))
+                : "";
+        return fmt::format("seed = {}\n{}{}{}{}{}{}", seed, directory,
                            adds_disk       ? "disk = \"2GiB\"\n"
                            : has_two_disks ? "disks = 2\n"
                                            : "",
@@ -302,96 +294,27 @@ private:
                            base, operator_toml(operator_plan_), schedule_toml(schedule));
     }
 
-    // Runs one schedule.  Fails if the run could not be set up.
-    Result<Trial> run(FaultSchedule schedule, std::uint64_t seed, const std::string& name) {
-        Trial trial{.schedule = std::move(schedule), .seed = seed};
-        const std::string text = scenario_text(trial.schedule, seed);
-        auto scenario = parse_resilience(text, scenario_.path);
-        if (!scenario) return std::move(scenario).error();
-        if (!terminal_.is_quiet)
-            fmt::print(stderr, "Starting {} with {}.\n", name, schedule_summary(trial.schedule));
-        RunOptions options = options_;
-        trial.bundle = options.bundle_directory += "/" + name;
-        const auto result =
-            run_resilience({.scenario = std::move(*scenario), .text = text, .overrides = {}},
-                           registry_, options, random_, {});
-        if (!result) return result.error();
-        if (result->runs.empty() || !is_judged(result->runs.front())) {
-            return Error{Errc::kIo, result_text(*result) + "The logs are in " + trial.bundle};
-        }
-        const ProofJudgement& judgement = result->runs.front().judgement;
-        trial.outcome = judgement.outcome;
-        trial.sentence = headline_of(result->runs.front()).sentence;
-        // The sentence names an anomaly, but not the cause of any other outcome.
-        const bool explains = (!trial.is_violation() || judgement.verdict.found().empty()) &&
-                              !judgement.reasons.empty();
-        if (!terminal_.is_quiet) {
-            fmt::print(stderr, "{} ({}): {}{}\n", name, schedule_summary(trial.schedule),
-                       trial.sentence, explains ? ": " + judgement.reasons.front() : "");
-            fmt::print(stderr, "{}", operations_text(result->runs.front().history));
-        }
-        std::error_code ignored;
-        if (trial.outcome == ProofOutcome::kPassed)
-            std::filesystem::remove_all(trial.bundle, ignored);
-        return trial;
-    }
-
-    // Runs `schedule`, and returns the run if it has the outcome of the failure.
-    std::optional<Trial> fails_again(const FaultSchedule& schedule) {
-        auto trial = run(schedule, failure_->seed, fmt::format("shrink-{}", ++shrink_runs_));
-        if (!trial || noted_signal() != 0 || trial->outcome != failure_->outcome)
-            return std::nullopt;
-        return std::move(*trial);
-    }
-
-    Status save_failure() const {
-        return write_whole_file(
-            failure_path(),
-            fmt::format("# walrus-harness explore found this {} with --seed {}.\n{}",
-                        outcome_text(failure_->outcome), limits_.seed,
-                        mask_scenario_text(scenario_text(failure_->schedule, failure_->seed))));
-    }
-
     nlohmann::json result_json() const {
-        nlohmann::json document = {{"runs", runs_},
-                                   {"passed", passed_},
-                                   {"unavailable_faults", unavailable_},
-                                   {"untried_faults", fault_names(untried_)},
-                                   {"failure", nullptr}};
-        if (!failure_) return document;
-        std::vector<std::string_view> faults;
-        faults.reserve(failure_->schedule.size());
-        for (const DrawnFault& fault : failure_->schedule) faults.push_back(fault_name(fault.kind));
-        document["failure"] = {{"outcome", outcome_text(failure_->outcome)},
-                               {"summary", failure_->sentence},
-                               {"original_faults", original_faults_},
-                               {"faults", faults},
-                               {"replays", replays_},
-                               {"reproduced", reproduced_},
-                               {"scenario", failure_path()},
-                               {"bundle", failure_->bundle}};
-        return document;
+        return {{"runs", runs_},
+                {"passed", passed_},
+                {"unavailable_faults", unavailable_},
+                {"untried_faults", untried_},
+                {"failure", failure_ ? failure_->json() : nlohmann::json()}};
     }
 
     const ResilienceScenario& scenario_;
     const std::vector<std::string> unavailable_;
-    std::vector<FaultKind> untried_;  // The kinds that no schedule has had yet.
-    OperatorPlan operator_plan_;      // Shrinking clears it if the failure needs no operator.
+    std::vector<std::string> untried_;  // The faults that no passed run has had yet.
+    const std::string command_directory_;
+    const OperatorPlan operator_plan_;
     const bool may_add_disk_;
     const std::vector<BaseScenario> bases_;  // The runs use them in turn.
     const ExploreOptions& limits_;
-    const Registry& registry_;
-    const RunOptions& options_;
-    const Terminal& terminal_;
+    const TrialRunner runner_;
     PacedClock& clock_ = machine_clock();
-    SystemRandom random_;  // It draws only the ids of the runs.
     std::uint64_t runs_ = 0;
     std::uint64_t passed_ = 0;
-    std::optional<Trial> failure_;  // The smallest run that failed.
-    std::size_t original_faults_ = 0;
-    int shrink_runs_ = 0;
-    int replays_ = 0;
-    int reproduced_ = 0;
+    std::optional<Shrinker> failure_;
 };
 
 Result<SystemSpec> system_to_explore(const ResilienceScenario& scenario, const std::string& name) {
@@ -437,8 +360,24 @@ Result<std::vector<BaseScenario>> base_scenarios(ProofTask task, const SystemSpe
     return bases;
 }
 
+// Says whether the replay of a finding had the recorded symptom, which 0.6.0 did not save.
+void compare_with_finding(const CrashStage& stage, const CrashSearchResult& result,
+                          nlohmann::json& document) {
+    std::string recorded = read_whole_file(stage.limits.replay + "/symptom.txt").value_or("");
+    recorded = recorded.substr(0, recorded.find('\n'));
+    if (recorded.empty()) return;
+    const std::string now = result.findings.empty() ? "passed" : result.findings.front().symptom;
+    document["replay"] = nlohmann::json::array({{{"system", stage.system.name},
+                                                 {"recorded", recorded},
+                                                 {"replayed", now},
+                                                 {"same", now == recorded}}});
+    if (stage.terminal.output == Output::kJson) return;
+    if (now == recorded) return fmt::print("The outcome is the same as recorded: {}.\n", now);
+    fmt::print("The outcome differs. Recorded: {}. Now: {}.\n", recorded, now);
+}
+
 // Checks the crash points.  The result goes into `document`, or is printed if the output is text.
-ExitCode explore_crash_points(const CrashStage& stage, bool has_schedules,
+ExitCode explore_crash_points(const CrashStage& stage, bool has_schedules, SearchBudget& budget,
                               nlohmann::json& document) {
     if (const std::string reason = stage.why_inapplicable(); !reason.empty()) {
         if (!has_schedules)
@@ -454,8 +393,10 @@ ExitCode explore_crash_points(const CrashStage& stage, bool has_schedules,
     if (!present) {
         complain({Errc::kUnsupported, "cannot check crash points: " + present.error().message});
         if (!has_schedules) return ExitCode::kSetupFailed;
-        return stage.limits.faults.empty() ? ExitCode::kInconclusive : ExitCode::kOk;
+        fmt::print(stderr, "To search without crash points, pass --only schedules.\n");
+        return ExitCode::kInconclusive;
     }
+    const std::uint64_t begin_ns = machine_clock().monotonic_ns();
     const auto result = stage.run(has_schedules);
     if (!result) {
         const bool can_continue = has_schedules && result.error().code != Errc::kAlreadyExists;
@@ -468,6 +409,7 @@ ExitCode explore_crash_points(const CrashStage& stage, bool has_schedules,
     const bool is_text = stage.terminal.output != Output::kJson;
     if (!stage.limits.replay.empty()) {
         if (is_text) fmt::print("{}", crash_replay_text(name, *result));
+        compare_with_finding(stage, *result, document);
         return code;
     }
     if (is_text)
@@ -476,10 +418,8 @@ ExitCode explore_crash_points(const CrashStage& stage, bool has_schedules,
     std::fflush(stdout);
     const auto first = std::ranges::find(result->findings, false, &CrashFinding::is_warning);
     if (first == result->findings.end()) {
-        if (noted_signal() != 0) return exit_code_of_signal();
-        // As with the kinds of fault, the kinds of state that the time did not allow are only
-        // named.
-        return has_schedules && result->problems.empty() ? ExitCode::kOk : code;
+        budget.add_crash_points(*result, machine_clock().monotonic_ns() - begin_ns);
+        return noted_signal() != 0 ? exit_code_of_signal() : code;
     }
     document["failure"] = {
         {"outcome", outcome_text(code == ExitCode::kSafetyViolation ? ProofOutcome::kSafety
@@ -498,7 +438,7 @@ void announce_schedules(const FaultChoice& choice, const SystemSpec& system,
                         const ExploreOptions& limits, const Terminal& terminal) {
     if (!terminal.is_quiet) {
         fmt::print(stderr, "Exploring {} with --seed {} and the faults {}.\n", system.name,
-                   limits.seed, fmt::join(fault_names(choice.kinds), ", "));
+                   limits.seed, fmt::join(fault_names(choice), ", "));
         if (choice.operator_plan.is_active()) {
             fmt::print(stderr, "During the faults, an operator draws {}.\n",
                        fmt::join(operation_names(choice.operator_plan), ", "));
@@ -522,7 +462,7 @@ ExitCode explore_faults(const ProofTask& task, const ExploreOptions& limits,
     const std::uint64_t end_ns = machine_clock().monotonic_ns() + limits.duration_ns;
     const auto system = system_to_explore(task.scenario, limits.system);
     if (!system) return fail_to_explore(system.error(), ExitCode::kUsage);
-    auto choice = kinds_to_draw(task.scenario, *system, limits);
+    auto choice = kinds_to_draw(task, *system, limits);
     if (!choice) return fail_to_explore(choice.error(), ExitCode::kUsage);
     const auto bases = base_scenarios(task, *system, limits.max_record_bytes);
     if (!bases) return fail_to_explore(bases.error(), ExitCode::kUsage);
@@ -530,32 +470,56 @@ ExitCode explore_faults(const ProofTask& task, const ExploreOptions& limits,
     if (!driver) return fail_to_explore(driver.error(), ExitCode::kSetupFailed);
     const bool has_schedules = limits.only != "crash-points" && limits.replay.empty() &&
                                (*driver)->describe().level == Level::kServer;
+    if (limits.only == "schedules" && !has_schedules) {
+        return fail_to_explore({Errc::kInvalidArgument,
+                                fmt::format("cannot run schedules on system {}: it is an embedded "
+                                            "engine, which has only crash points; remove --only",
+                                            system->name)},
+                               ExitCode::kUsage);
+    }
+    SearchBudget budget(limits);
     nlohmann::json document = {{"schema", "walrus.explore/v1"},
                                {"seed", limits.seed},
                                {"runs", 0},
                                {"passed", 0},
                                {"unavailable_faults", nlohmann::json::array()},
-                               {"untried_faults", fault_names(choice->kinds)},
+                               {"untried_faults", fault_names(*choice)},
                                {"failure", nullptr},
-                               {"crash_points", nullptr}};
+                               {"crash_points", nullptr},
+                               {"needed_budget", nullptr}};
     ExitCode code = ExitCode::kOk;
     if (limits.only != "schedules")
         code = explore_crash_points(
             {task.scenario, *system, bases->front().text, limits, options, terminal}, has_schedules,
-            document);
+            budget, document);
     if (code == ExitCode::kUsage || code == ExitCode::kSetupFailed) return code;
     if (has_schedules && (code == ExitCode::kOk || code == ExitCode::kInconclusive)) {
         announce_schedules(*choice, *system, limits, terminal);
-        ScheduleDrawer drawer(choice->kinds, nodes_of(*system), limits.seed);
+        ScheduleDrawer drawer(choice->kinds, nodes_of(*system), limits.seed,
+                              choice->operations.all);
+        const std::size_t kinds = choice->kinds.size();
+        const std::uint64_t begin_ns = machine_clock().monotonic_ns();
         Explorer explorer(task.scenario, std::move(*choice), *bases, limits, registry, options,
                           terminal);
-        Status done = explorer.search(drawer, end_ns);
-        if (done) done = explorer.shrink();
+        const Status done = explorer.search(drawer, end_ns);
         if (!done) return fail_to_explore(done.error(), ExitCode::kSetupFailed);
         explorer.report(document);
+        budget.add_schedules({.checked = kinds - explorer.untried_count(), .total = kinds},
+                             explorer.runs(), machine_clock().monotonic_ns() - begin_ns);
         if (explorer.exit_code() != ExitCode::kOk) code = explorer.exit_code();
     }
-    if (terminal.output == Output::kJson) fmt::print("{}\n", document.dump(1));
+    const bool needs_budget = code == ExitCode::kInconclusive && budget.is_exceeded();
+    if (needs_budget) document["needed_budget"] = budget.json();
+    if (terminal.output == Output::kJson) {
+        fmt::print("{}\n", document.dump(1));
+    } else if (needs_budget) {
+        fmt::print(
+            "inconclusive: the search is unfinished. To try every kind once, it needs about {}.\n",
+            budget.options());
+    } else if (code == ExitCode::kInconclusive && has_schedules) {
+        fmt::print(
+            "inconclusive: no failure was found, but a part of the search proved nothing.\n");
+    }
     return code;
 }
 

@@ -1,11 +1,9 @@
 #include "harness/resilience/explore/fault_schedule.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
-#include <map>
 
 namespace walrus::harness {
 namespace {
@@ -94,6 +92,13 @@ FaultKind ScheduleDrawer::next_kind() {
 
 DrawnFault ScheduleDrawer::draw(FaultKind kind) {
     DrawnFault fault{.kind = kind, .pause_ms = 100 + random_.below(900)};
+    if (kind == FaultKind::kCommand) {
+        const UserOperation& operation = operations_[next_operation_++ % operations_.size()];
+        fault.duration_ms = operation.duration_ms;
+        fault.extra_keys = operation.keys;
+        fault.label = operation.label;
+        return fault;
+    }
     // A node that still runs must be cut off for longer than the failure detector needs.
     const bool is_short = stops_node(kind) || kind == FaultKind::kEioOnSync;
     fault.duration_ms = is_short ? 100 + random_.below(1'200) : 1'000 + random_.below(3'000);
@@ -181,59 +186,21 @@ std::string schedule_toml(const FaultSchedule& schedule) {
     for (const DrawnFault& fault : schedule) {
         at_ms += fault.pause_ms;
         // With after_acks, the fault waits until the system has recovered from the previous one.
-        text += fmt::format(
-            "\n[[fault]]\nkind = \"{}\"\ntarget = \"{}\"\n{}at = \"{}ms\"\nafter_acks = 20\n"
-            "duration = \"{}ms\"\n{}{}",
-            fault_name(fault.kind),
-            fault.node ? fmt::format("n{}", *fault.node + 1) : std::string(role_name(fault.target)),
-            fault.target == Role::kFollower ? "most = 1\n" : "", at_ms, fault.duration_ms,
-            fault.lasts ? "lasts = true\n" : "", fault.extra_keys);
+        const std::string start = fmt::format("at = \"{}ms\"\nafter_acks = 20\n", at_ms);
+        if (fault.kind == FaultKind::kCommand) {
+            text += fmt::format("\n[[fault]]\n{}{}", fault.extra_keys, start);
+        } else {
+            text += fmt::format(
+                "\n[[fault]]\nkind = \"{}\"\ntarget = \"{}\"\n{}{}duration = \"{}ms\"\n{}{}",
+                fault_name(fault.kind),
+                fault.node ? fmt::format("n{}", *fault.node + 1)
+                           : std::string(role_name(fault.target)),
+                fault.target == Role::kFollower ? "most = 1\n" : "", start, fault.duration_ms,
+                fault.lasts ? "lasts = true\n" : "", fault.extra_keys);
+        }
         at_ms += fault.duration_ms;
     }
     return text;
-}
-
-std::string schedule_summary(const FaultSchedule& schedule) {
-    std::map<std::string_view, int> counts;
-    for (const DrawnFault& fault : schedule) ++counts[fault_name(fault.kind)];
-    std::vector<std::string> parts;
-    parts.reserve(counts.size());
-    for (const auto& [name, count] : counts) {
-        parts.push_back(count == 1 ? std::string(name) : fmt::format("{} x{}", name, count));
-    }
-    return parts.empty() ? "no faults" : fmt::format("{}", fmt::join(parts, ", "));
-}
-
-FaultSchedule shrink_schedule(FaultSchedule schedule,
-                              const std::function<bool(const FaultSchedule&)>& still_fails) {
-    if (schedule.empty() || still_fails({})) return {};
-    const auto try_instead = [&](FaultSchedule candidate) {
-        if (candidate.empty() || candidate.size() == schedule.size() || !still_fails(candidate)) {
-            return false;
-        }
-        schedule = std::move(candidate);
-        return true;
-    };
-    // A run takes many seconds, so the removals that are most likely to succeed come first.
-    std::vector<FaultKind> kinds;
-    for (const DrawnFault& fault : schedule) {
-        if (std::ranges::count(kinds, fault.kind) == 0) kinds.push_back(fault.kind);
-    }
-    for (const FaultKind kind : kinds) {
-        FaultSchedule candidate = schedule;
-        std::erase_if(candidate, [&](const DrawnFault& fault) { return fault.kind == kind; });
-        try_instead(std::move(candidate));
-    }
-    for (std::size_t size = schedule.size() / 2; size > 0; size /= 2) {
-        for (std::size_t begin = 0; begin < schedule.size();) {
-            FaultSchedule candidate = schedule;
-            const auto first = candidate.begin() + static_cast<std::ptrdiff_t>(begin);
-            candidate.erase(first, first + static_cast<std::ptrdiff_t>(
-                                               std::min(size, schedule.size() - begin)));
-            if (!try_instead(std::move(candidate))) begin += size;
-        }
-    }
-    return schedule;
 }
 
 }  // namespace walrus::harness
