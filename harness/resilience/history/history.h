@@ -239,7 +239,7 @@ struct HistoryHeader {
     std::uint32_t churn_writers = 0;  // The last so many writers use short-lived producers.
     // A history is judged by the rules under which it was recorded, so that its bundle stays
     // verifiable.  README.md lists the differences.
-    std::uint32_t rules = 4;
+    std::uint32_t rules = 5;
     std::uint32_t nodes = 0;  // 0 if the harness did not start them, or in an earlier release.
     // The system's protocol does not promise that every node serves all acknowledged records.
     bool has_lagging_reads = false;

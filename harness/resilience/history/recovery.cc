@@ -136,6 +136,55 @@ std::uint64_t recovered_at(const History& history, const Progress& progress,
     return read_ns;
 }
 
+// Returns the gaps of one partition.  `appends` are its appends.
+std::vector<AckGap> gaps_of(const std::vector<const AppendOp*>& appends, AckGap window,
+                            bool may_be_idle) {
+    std::vector<std::uint64_t> sends;
+    std::vector<std::pair<std::uint64_t, std::uint64_t>> acks;  // When done, and when sent.
+    for (const AppendOp* append : appends) {
+        sends.push_back(append->sent_ns);
+        if (acknowledged(*append) && append->done_ns >= window.begin_ns) {
+            acks.emplace_back(std::min(append->done_ns, window.end_ns), append->sent_ns);
+        }
+    }
+    std::ranges::sort(sends);
+    std::ranges::sort(acks);
+    acks.emplace_back(window.end_ns, kNever);
+    std::vector<AckGap> gaps;
+    std::uint64_t last_ns = window.begin_ns;
+    for (const auto& [done_ns, sent_ns] : acks) {
+        std::uint64_t begin_ns = last_ns;
+        if (may_be_idle && sent_ns > last_ns) {
+            const auto next_send = std::ranges::upper_bound(sends, last_ns);
+            begin_ns = next_send == sends.end() ? done_ns : std::min(*next_send, done_ns);
+        }
+        gaps.push_back({begin_ns, done_ns});
+        last_ns = done_ns;
+    }
+    return gaps;
+}
+
+// Returns how long the fault kept writers waiting.  By `answered_ns`, each partition had
+// acknowledged an append that was sent after the fault was witnessed.
+std::uint64_t write_outage_ns(const History& history, const FaultRecord& fault,
+                              std::uint64_t answered_ns) {
+    if (history.header.rules < 5 || fault.witnessed_ns - fault.begun_ns <= kUnavailableNs)
+        return answered_ns - fault.begun_ns;
+    std::map<std::uint32_t, std::vector<const AppendOp*>> by_partition;
+    for (const AppendOp& append : history.appends) {
+        if (append.sent_ns <= answered_ns &&
+            (append.done_ns == 0 || append.done_ns >= fault.begun_ns))
+            by_partition[append.topic].push_back(&append);
+    }
+    std::uint64_t longest_ns = answered_ns - fault.witnessed_ns;
+    for (const auto& [partition, appends] : by_partition) {
+        for (const AckGap& gap :
+             gaps_of(appends, {fault.begun_ns, answered_ns}, history.header.has_idle_partitions()))
+            longest_ns = std::max(longest_ns, gap.end_ns - gap.begin_ns);
+    }
+    return longest_ns;
+}
+
 FaultFigures figures_of(const History& history, const Progress& progress,
                         const FaultRecord& fault) {
     FaultFigures figures{.id = fault.id, .first_ack_ns = {}, .recovered_ns = {}};
@@ -148,7 +197,7 @@ FaultFigures figures_of(const History& history, const Progress& progress,
     if (fault.witnessed_ns == 0) return figures;
     if (const std::uint64_t at_ns = all_topics_answer(history, fault.witnessed_ns);
         at_ns != kNever) {
-        figures.first_ack_ns = at_ns - fault.begun_ns;
+        figures.first_ack_ns = write_outage_ns(history, fault, at_ns);
     }
     if (fault.healed_ns == 0) return figures;
     figures.down_ns = fault.healed_ns - fault.begun_ns;
@@ -211,34 +260,6 @@ std::vector<TopicAvailability> availability_of(const History& history,
         topics.push_back(availability);
     }
     return topics;
-}
-
-// Returns the gaps of one partition.  `appends` are its appends.
-std::vector<AckGap> gaps_of(const std::vector<const AppendOp*>& appends, AckGap window,
-                            bool may_be_idle) {
-    std::vector<std::uint64_t> sends;
-    std::vector<std::pair<std::uint64_t, std::uint64_t>> acks;  // When done, and when sent.
-    for (const AppendOp* append : appends) {
-        sends.push_back(append->sent_ns);
-        if (acknowledged(*append) && append->done_ns >= window.begin_ns) {
-            acks.emplace_back(std::min(append->done_ns, window.end_ns), append->sent_ns);
-        }
-    }
-    std::ranges::sort(sends);
-    std::ranges::sort(acks);
-    acks.emplace_back(window.end_ns, kNever);
-    std::vector<AckGap> gaps;
-    std::uint64_t last_ns = window.begin_ns;
-    for (const auto& [done_ns, sent_ns] : acks) {
-        std::uint64_t begin_ns = last_ns;
-        if (may_be_idle && sent_ns > last_ns) {
-            const auto next_send = std::ranges::upper_bound(sends, last_ns);
-            begin_ns = next_send == sends.end() ? done_ns : std::min(*next_send, done_ns);
-        }
-        gaps.push_back({begin_ns, done_ns});
-        last_ns = done_ns;
-    }
-    return gaps;
 }
 
 }  // namespace

@@ -33,7 +33,8 @@ struct FaultFigures {
     std::uint64_t acknowledged = 0;  // Of these.
     std::uint64_t down_ns = 0;       // From its begin until it was healed.
     // From its begin to the first acknowledgement of an append sent after it was witnessed, of the
-    // topic that waited longest.
+    // topic that waited longest.  If a slow injection lets appends through, it is the longest gap
+    // between acknowledgements in that interval.
     std::optional<std::uint64_t> first_ack_ns = {};
     // From the beginning of the heal until everything was as before: each topic had acknowledged an
     // append sent after the heal, what was open when it was healed had its outcome, and every

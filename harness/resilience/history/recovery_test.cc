@@ -107,5 +107,21 @@ TEST(Recovery, UnreadIsWhatTheSlowestConsumerHasNotGot) {
                 ElementsAre(2u, 2u, 2u, 0u));
 }
 
+TEST(Recovery, ASlowInjectionCountsOnlyWithItsLongestGap) {
+    HandWritten written(1, 0);
+    written.ok(0).begun();
+    for (std::uint64_t i = 1; i <= 20; ++i) written.after_ms(i == 7 ? 900 : 300).ok(i);
+    History history = written.witnessed().ok(21).healing().healed().ok(22).done();
+    EXPECT_EQ(measure_recovery(history).faults[0].first_ack_ns, 902 * kMs);
+    history.header.rules = 4;
+    EXPECT_GT(measure_recovery(history).faults[0].first_ack_ns, 6'000 * kMs);
+}
+
+TEST(Recovery, AGapThatOutlastsASlowInjectionCountsAsAWhole) {
+    HandWritten written(1, 0);
+    written.ok(0).begun().after_ms(100).ok(1).after_ms(700).witnessed().after_ms(600).ok(2);
+    EXPECT_EQ(measure_recovery(written.done()).faults[0].first_ack_ns, 1'303 * kMs);
+}
+
 }  // namespace
 }  // namespace walrus::harness
