@@ -4,6 +4,7 @@ walrus_room(harness_history COLD
   SOURCES group_deliveries.cc history_checker.cc history_reader.cc history_writer.cc recovery.cc
           curves.cc flatness.cc retention.cc validity.cc power_cut.cc loss_explanation.cc
           share_checker.cc commit_checker.cc output_checker.cc operation_checker.cc
+          observed_log.cc
   DEPS         walrus::base walrus::harness_check walrus::harness_driver walrus::harness_metrics
                walrus::harness_workload
   PRIVATE_DEPS fmt::fmt nlohmann_json::nlohmann_json

@@ -66,7 +66,7 @@ public:
         for (std::uint32_t topic = 0; topic < logs_.size(); ++topic) check_empty_reads(topic);
         check_groups();
         check_transactions();
-        verdict_.in_log -= verdict_.lost_in_final_crash;
+        verdict_.in_log -= verdict_.lost_in_final_crash + lost_on_one_node_;
         check_commits(history_, verdict_);
         check_outputs(history_, verdict_);
         check_operations(history_, verdict_);
@@ -154,7 +154,7 @@ private:
         }
         for (const std::uint64_t offset : poll.damaged) observe_at(poll.topic, offset, kDamaged);
         for (const std::uint64_t offset : poll.foreign) observe_at(poll.topic, offset, kForeign);
-        if (poll.read_back && poll.reached_end) log.read_back_ns = poll.end_ns;
+        if (poll.read_back && poll.reached_end) log.note_read_back(poll, history_);
         note_fields(AnomalyKind::kWrongKey, poll.topic, poll.wrong_keys);
         note_fields(AnomalyKind::kWrongHeader, poll.topic, poll.wrong_headers);
         note_fields(AnomalyKind::kWrongTimestamp, poll.topic, poll.wrong_timestamps);
@@ -286,8 +286,12 @@ private:
             if (!log.final_ids.contains(id) || log.recovered_ids.contains(id) ||
                 damaged_at(append, i))
                 continue;
-            note_record(AnomalyKind::kLostWrite, id, name_of(id) + " after the final crash");
-            ++verdict_.lost_in_final_crash;
+            // After a failover, only the former leader may still have had the record.
+            const bool was_missing = log.ids_before_crash && !log.ids_before_crash->contains(id);
+            note_record(AnomalyKind::kLostWrite, id,
+                        name_of(id) + (was_missing ? ", which a node lacked before the final crash"
+                                                   : " after the final crash"));
+            ++(was_missing ? lost_on_one_node_ : verdict_.lost_in_final_crash);
         }
     }
 
@@ -579,18 +583,11 @@ private:
     std::vector<TopicLog> logs_;
     std::vector<std::uint64_t> sent_;  // By writer: one past its last record.
     std::unordered_map<RecordId, const AppendOp*> appends_;
+    std::uint64_t lost_on_one_node_ = 0;  // The node that was read back never had these records.
     HistoryVerdict verdict_;
 };
 
 }  // namespace
-
-std::vector<AnomalyKind> HistoryVerdict::found() const {
-    std::vector<AnomalyKind> kinds;
-    for (std::size_t i = 0; i < anomalies.size(); ++i) {
-        if (anomalies[i].count > 0) kinds.push_back(static_cast<AnomalyKind>(i));
-    }
-    return kinds;
-}
 
 HistoryVerdict judge_history(const History& history, bool linearizable_reads) {
     return HistoryJudge(history, linearizable_reads).run();

@@ -90,7 +90,13 @@ struct HistoryVerdict {
         if (anomaly.examples.size() < kExamples) anomaly.examples.push_back(example);
     }
     // Found, in the order of AnomalyKind.
-    std::vector<AnomalyKind> found() const;
+    std::vector<AnomalyKind> found() const {
+        std::vector<AnomalyKind> kinds;
+        for (std::size_t i = 0; i < anomalies.size(); ++i) {
+            if (anomalies[i].count > 0) kinds.push_back(static_cast<AnomalyKind>(i));
+        }
+        return kinds;
+    }
 };
 
 // Without a final read of a topic nothing of it counts as lost or unseen.  In an incomplete history

@@ -347,5 +347,21 @@ TEST(HistoryChecker, ARecordIsNotReadBeforeItsTransactionIsAskedToEnd) {
     }
 }
 
+TEST(HistoryChecker, TheFinalCrashIsBlamedOnlyForRecordsThatTheNodeHadBeforeIt) {
+    HandWritten written(1, 0);
+    written.ok(0).ok(1).ok(2).final_read({{0, 0, 0, 3}}).final_read({{0, 0, 0, 2}}, 0, "n2");
+    History history = written.done();
+    history.read_backs = {{.end_ns = history.end_ns,
+                           .runs = {{0, 0, 0, 2}},
+                           .reached_end = true,
+                           .node = "n2",
+                           .read_back = true}};
+    EXPECT_EQ(judge_history(history)[AnomalyKind::kLostWrite].count, 1U);
+    EXPECT_EQ(judge_history(history).lost_in_final_crash, 0U);
+    history.read_backs[0].runs[0].count = 1;
+    EXPECT_EQ(judge_history(history).lost_in_final_crash, 1U);
+    EXPECT_EQ(judge_history(history).in_log, 1U);
+}
+
 }  // namespace
 }  // namespace walrus::harness

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include <map>
+#include <optional>
 #include <set>
 #include <unordered_map>
 #include <unordered_set>
@@ -45,7 +46,12 @@ struct TopicLog {
     bool read_to_end = false;
     std::unordered_set<RecordId> recovered_ids;  // In a read after the final crash.
     std::uint64_t read_back_ns = 0;  // When the last such read reached the end, if any did.
+    // The records that the node of that read had returned before the crash, if it had been read.
+    std::optional<std::unordered_set<RecordId>> ids_before_crash;
     std::set<std::pair<AnomalyKind, std::uint64_t>> wrong_fields;  // Each offset counts once.
+
+    // Notes a complete read after the final crash, and what the same node had before that crash.
+    void note_read_back(const PollOp& poll, const History& history);
 };
 
 inline std::map<std::uint64_t, RecordId> contents_of(const PollOp& poll) {
