@@ -190,6 +190,19 @@ std::string anomalies_text(const ProofJudgement& judgement) {
     return text;
 }
 
+// Returns "0 failed", or "40 aborted on purpose, 0 failed".  `failed` is the number of appends that
+// were due in `span` and were not stored, for either reason.
+std::string failed_text(const History& history, std::uint64_t failed, TimeSpan span) {
+    std::uint64_t aborted = 0;
+    for (const AppendOp& append : history.appends) {
+        if (history.header.rules >= 5 && append.is_aborted() && span.contains(append.due_ns))
+            ++aborted;
+    }
+    if (aborted == 0) return format_count(failed) + " failed";
+    return fmt::format("{} aborted on purpose, {} failed", format_count(aborted),
+                       format_count(failed - aborted));
+}
+
 // Returns one line for each fault.
 std::string faults_text(const History& history, const ProofJudgement& judgement) {
     std::string text;
@@ -289,9 +302,9 @@ std::string judgement_text(const History& history, const ProofJudgement& judgeme
         text += fmt::format("  network: {}\n", history.header.network);
     }
     text += fmt::format(
-        "  records: {} acknowledged, {} failed, {} with unknown outcome ({} of those stored), {} "
+        "  records: {} acknowledged, {}, {} with unknown outcome ({} of those stored), {} "
         "in the log\n",
-        format_count(verdict.acknowledged), format_count(verdict.failed),
+        format_count(verdict.acknowledged), failed_text(history, verdict.failed, {0, UINT64_MAX}),
         format_count(verdict.unknown), format_count(verdict.unknown_found),
         format_count(verdict.in_log));
     text += anomalies_text(judgement);
@@ -327,12 +340,13 @@ std::string judgement_text(const History& history, const ProofJudgement& judgeme
                                     : fault_summary_text(history, judgement.recovery);
     for (const PhaseFigures& phase : judgement.recovery.phases) {
         if (phase.appends == 0) continue;
-        text += fmt::format(
-            "  {:<8} {:>8} appends, {} failed, {} unknown; p50 {}, p99 {}, max {}\n", phase.name,
-            format_count(phase.appends), format_count(phase.failed), format_count(phase.unknown),
-            format_duration(phase.latency_ns.quantile(0.5)),
-            format_duration(phase.latency_ns.quantile(0.99)),
-            format_duration(phase.latency_ns.max()));
+        text += fmt::format("  {:<8} {:>8} appends, {}, {} unknown; p50 {}, p99 {}, max {}\n",
+                            phase.name, format_count(phase.appends),
+                            failed_text(history, phase.failed, {phase.begin_ns, phase.end_ns}),
+                            format_count(phase.unknown),
+                            format_duration(phase.latency_ns.quantile(0.5)),
+                            format_duration(phase.latency_ns.quantile(0.99)),
+                            format_duration(phase.latency_ns.max()));
     }
     text += judgement.availability ? availability_lines(*judgement.availability)
                                    : availability_text(history.header, judgement.recovery);

@@ -259,5 +259,14 @@ TEST(Judgement, TheDocumentHasEveryNameAndTheSameBytesEachTime) {
     EXPECT_EQ(document.dump(), judgement_json(written.history(), judgement).dump());
 }
 
+TEST(Judgement, ADeliberateAbortIsNotPrintedAsAFailure) {
+    HandWritten written(1, 0);
+    History history = written.phase("steady").ok(0).fail().fail().fail().done();
+    history.appends[1].why = history.appends[2].why = kAbortedOnPurpose;
+    const std::string text = judgement_text(history, judge(history, {}));
+    EXPECT_THAT(text, HasSubstr("1 acknowledged, 2 aborted on purpose, 1 failed,"));
+    EXPECT_THAT(text, HasSubstr("4 appends, 2 aborted on purpose, 1 failed,"));
+}
+
 }  // namespace
 }  // namespace walrus::harness

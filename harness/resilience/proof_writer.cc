@@ -124,7 +124,7 @@ void ProofWriter::end_transaction(const std::vector<Pending*>& parts, bool commi
     poisoned_ = !ended || !are_stored;
     for (Pending* part : parts) {
         part->append.ending_ns = ending_ns;
-        finished(*part, commits ? ended : Error{Errc::kFenced, "its transaction was aborted"},
+        finished(*part, commits ? ended : Error{Errc::kFenced, kAbortedOnPurpose},
                  !commits && !poisoned_);
     }
 }

@@ -28,6 +28,9 @@ inline constexpr const char* kHistorySchema = "walrus.history/v1";
 // An entry of History::crashes has this text after the name of a node that could not restart.
 inline constexpr const char* kExitedInRecovery = " exited during recovery: ";
 
+// The AppendOp::why of the records whose transaction the writer aborted on purpose.
+inline constexpr const char* kAbortedOnPurpose = "its transaction was aborted";
+
 // Records [sequence, sequence + count) of a writer, at [offset, offset + count) of a topic.
 struct RecordRun {
     std::uint64_t offset = 0;
@@ -52,6 +55,8 @@ struct AppendOp {
     std::string why = {};                      // Of an outcome other than kAcknowledged.
     // When its transaction was asked to end, which names that among its writer's; 0: it has none.
     std::uint64_t ending_ns = 0;
+
+    bool is_aborted() const { return outcome == Outcome::kFailed && why == kAbortedOnPurpose; }
 };
 
 // One read of one topic.  Polls of a consumer follow each other in the file.
