@@ -140,6 +140,13 @@ Status check_fault_against(const FaultPlan& plan, const SystemSpec& system) {
                             plan.line)};
         }
     }
+    if (is_external && plan.kind != FaultKind::kCommand && plan.kind != FaultKind::kLoadBurst) {
+        return Error{Errc::kInvalidArgument,
+                     fmt::format("cannot inject the {} on line {} into a running cluster, because "
+                                 "the harness did not start its brokers; use kind = \"command\", "
+                                 "or remove the setting address",
+                                 fault_name(plan.kind), plan.line)};
+    }
     if (is_external) return {};
     for (const std::string& name : plan.nodes) {
         if (node_index(name).value_or(UINT32_MAX) < nodes_of(system)) continue;

@@ -95,5 +95,12 @@ TEST(FaultToml, GrayFailuresThatCannotWorkAreRejected) {
     EXPECT_EQ(fault_problem("kind = 'destroy'\ntarget = 'follower'\nmost = 1" + replicated), "");
 }
 
+TEST(FaultToml, ARunningClusterTakesOnlyFaultsThatNeedNoBroker) {
+    const SystemSpec system{.name = "s", .driver = "kafka", .settings = {{"address", "b:9092"}}};
+    EXPECT_THAT(check_fault_against({.kind = FaultKind::kPause}, system).error().message,
+                HasSubstr("cannot inject the pause"));
+    EXPECT_TRUE(check_fault_against({.kind = FaultKind::kLoadBurst}, system));
+}
+
 }  // namespace
 }  // namespace walrus::harness
