@@ -269,6 +269,15 @@ class ShippedDrivers(HarnessCase):
         new = self.driver(version="echo v2.10.0", min_version="2.10")
         self.expect(0, "The driver works", "check-driver", new)
 
+    @unittest.skipUnless(os.geteuid() == 0, "only root can switch users")
+    def test_a_node_that_switches_users_reaches_its_data_directory(self):
+        self.work.chmod(0o755)
+        self.write("server.py", "import os, sys\nos.chown(sys.argv[2], 65534, 65534)\n"
+                   + SERVER.replace("listener = ", "os.seteuid(65534)\nos.listdir(sys.argv[2])\n"
+                                    "os.seteuid(0)\nlistener = "))
+        driver = self.driver(start="python3 {driver_dir}/server.py {port.client} {data}")
+        self.expect(0, "The driver works", "check-driver", driver)
+
     def test_the_example_drivers_pass_the_check(self):
         for name in ("redis", "redis-sentinel", "nats", "nats-cluster"):
             with self.subTest(name):

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 #include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include <CLI/CLI.hpp>
 #include <cerrno>
@@ -56,6 +58,9 @@ Result<std::string> make_check_directory(const std::string& parent) {
     std::filesystem::create_directories(base, error);
     std::string path = base / "walrus-check-driver-XXXXXX";
     if (::mkdtemp(path.data()) == nullptr) return os_error("create", path, errno);
+    // Under root, a node may switch to another user, who must be able to reach the node's files.
+    if (::geteuid() == 0 && ::chmod(path.c_str(), S_IRWXU | S_IXGRP | S_IXOTH) != 0)
+        return os_error("change the permissions of", path, errno);
     return path;
 }
 
