@@ -69,10 +69,14 @@ std::string quoted_log(const std::string& log) {
 }  // namespace
 
 Status NodeGroup::start(std::uint32_t node, NodeLaunch launch) {
-    if (node < count()) kill(node);
+    if (node == count()) {
+        const std::lock_guard lock(mutex_);
+        nodes_.emplace_back();
+    }
+    const std::lock_guard node_lock(nodes_[node].mutex);
+    kill(node);
     {
         const std::lock_guard lock(mutex_);
-        if (node == nodes_.size()) nodes_.emplace_back();
         nodes_[node].launch = std::move(launch);
     }
     WALRUS_RETURN_IF_ERROR(prepare_directories(nodes_[node].launch));
@@ -80,6 +84,7 @@ Status NodeGroup::start(std::uint32_t node, NodeLaunch launch) {
 }
 
 Status NodeGroup::restart(std::uint32_t node) {
+    const std::lock_guard node_lock(nodes_[node].mutex);
     kill(node);  // The old process may still have the ports.
     Node& state = nodes_[node];
     const NodeLaunch& launch = state.launch;
@@ -111,6 +116,7 @@ Status NodeGroup::restart(std::uint32_t node) {
 }
 
 void NodeGroup::kill(std::uint32_t node) {
+    const std::lock_guard node_lock(nodes_[node].mutex);
     if (nodes_[node].process != nullptr) nodes_[node].process->kill();
 }
 
@@ -126,7 +132,7 @@ std::uint32_t NodeGroup::count() const {
 
 NodeFacts NodeGroup::facts(std::uint32_t node) const {
     const std::lock_guard lock(mutex_);
-    const auto& [launch, process, log_start] = nodes_[node];
+    const auto& [launch, process, log_start, mutex] = nodes_[node];
     return {.name = launch.name,
             .pid = process == nullptr ? 0 : process->pid(),
             .data = launch.data,
@@ -138,6 +144,7 @@ NodeFacts NodeGroup::facts(std::uint32_t node) const {
 }
 
 std::string NodeGroup::addresses() const {
+    const std::lock_guard lock(mutex_);
     std::vector<std::string> all;
     all.reserve(nodes_.size());
     for (const Node& node : nodes_) all.push_back(node.launch.address);
@@ -145,6 +152,7 @@ std::string NodeGroup::addresses() const {
 }
 
 std::vector<pid_t> NodeGroup::processes() const {
+    const std::lock_guard lock(mutex_);
     std::vector<pid_t> all;
     for (const Node& node : nodes_) {
         if (node.process == nullptr) continue;
@@ -154,9 +162,10 @@ std::vector<pid_t> NodeGroup::processes() const {
 }
 
 Status NodeGroup::wait_ready(std::uint32_t node, std::uint64_t timeout_ms) {
-    const NodeLaunch& launch = nodes_[node].launch;
     WALRUS_RETURN_IF_ERROR(check_alive(node));
     const Status ready = await_conditions(node, timeout_ms);
+    const std::lock_guard node_lock(nodes_[node].mutex);
+    const NodeLaunch& launch = nodes_[node].launch;
     WALRUS_RETURN_IF_ERROR(check_alive(node));
     if (ready) return {};
     const std::string& unmet = ready.error().message;
@@ -169,6 +178,7 @@ Status NodeGroup::wait_ready(std::uint32_t node, std::uint64_t timeout_ms) {
 }
 
 Status NodeGroup::await_conditions(std::uint32_t node, std::uint64_t timeout_ms) {
+    std::unique_lock node_lock(nodes_[node].mutex);
     const NodeLaunch& launch = nodes_[node].launch;
     if (launch.streams) {
         Status ready = launch.streams->await_ready(timeout_ms);
@@ -185,12 +195,16 @@ Status NodeGroup::await_conditions(std::uint32_t node, std::uint64_t timeout_ms)
         // The pause grows with the wait, so that it adds about a tenth to the time of a start.
         const std::uint64_t pause_ms =
             std::min(1 + waited_ms / 10, launch.ready_poll_ns / 1'000'000);
-        if (waited_ms >= timeout_ms || nodes_[node].process->wait(pause_ms))
+        if (waited_ms >= timeout_ms || !check_alive(node))
             return Error{Errc::kTimeout, std::move(unmet)};
+        node_lock.unlock();
+        clock.wait_until(clock.monotonic_ns() + pause_ms * 1'000'000);
+        node_lock.lock();
     }
 }
 
 Status NodeGroup::check_alive(std::uint32_t node) {
+    const std::lock_guard node_lock(nodes_[node].mutex);
     const Node& state = nodes_[node];
     if (state.process == nullptr) {
         return Error{Errc::kClosed, fmt::format("node {} could not be started", state.launch.name)};
@@ -213,6 +227,7 @@ Status NodeGroup::check_alive() {
 }
 
 std::optional<int> NodeGroup::wait_status(std::uint32_t node) {
+    const std::lock_guard node_lock(nodes_[node].mutex);
     constexpr std::uint64_t kReportTimeoutMs = 10'000;
     const auto& process = nodes_[node].process;
     const auto ended = process == nullptr ? std::nullopt : process->wait(kReportTimeoutMs);
@@ -236,6 +251,7 @@ Status NodeGroup::stop(std::uint32_t node, std::uint64_t timeout_ms) {
 }
 
 void NodeGroup::send_stop_signal(std::uint32_t node) {
+    const std::lock_guard node_lock(nodes_[node].mutex);
     if (!check_alive(node)) return;
     const NodeLaunch& launch = nodes_[node].launch;
     if (launch.streams) return launch.streams->close_input();
@@ -243,7 +259,8 @@ void NodeGroup::send_stop_signal(std::uint32_t node) {
 }
 
 Status NodeGroup::await_stop(std::uint32_t node, std::uint64_t timeout_ms) {
-    const auto& [launch, process, log_start] = nodes_[node];
+    const std::lock_guard node_lock(nodes_[node].mutex);
+    const auto& [launch, process, log_start, mutex] = nodes_[node];
     if (process == nullptr || process->wait(timeout_ms)) return {};
     process->kill();
     if (launch.streams) {
@@ -261,6 +278,7 @@ std::string NodeGroup::recent_log(std::uint32_t node) const {
 }
 
 std::string NodeGroup::unmet_condition(std::uint32_t node) const {
+    const std::lock_guard node_lock(nodes_[node].mutex);
     const NodeLaunch& launch = nodes_[node].launch;
     if (!launch.ready_log.empty() && recent_log(node).find(launch.ready_log) == std::string::npos) {
         return fmt::format("it did not print \"{}\"", launch.ready_log);

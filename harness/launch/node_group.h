@@ -54,8 +54,8 @@ struct NodeLaunch {
     std::optional<NodeStreams> streams = {};
 };
 
-// Used by one thread, but any thread may call facts().  The nodes are killed when the thread that
-// started them ends, and by the destructor.
+// One thread adds the nodes and may clear() them.  In between, all methods are thread-safe.  A node
+// is killed when the thread that last started it ends, and by the destructor.
 class NodeGroup {
 public:
     // The ports stay reserved while the group exists, also those of nodes that are down.
@@ -96,6 +96,9 @@ private:
         NodeLaunch launch = {};
         std::unique_ptr<SupervisedProcess> process = {};
         std::size_t log_start = 0;  // The size of the log when the process was started.
+        // Guards the other members.  Replacing `launch` or `process` also requires mutex_, so that
+        // facts() never waits for a process.
+        mutable std::recursive_mutex mutex = {};
     };
 
     // Returns what the node has logged since its last start.
@@ -110,7 +113,7 @@ private:
 
     SystemRandom random_;
     PortPicker ports_{random_};
-    mutable std::mutex mutex_;  // The owning thread holds it while it changes nodes_.
+    mutable std::mutex mutex_;
     std::deque<Node> nodes_;
 };
 

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include <array>
+#include <future>
 #include <string>
 
 #include "harness/driver/scratch_directory.h"
@@ -47,6 +48,16 @@ TEST_F(NodeGroupTest, TheOutputOfAnEarlierProcessDoesNotMakeANodeReady) {
     const pid_t first = nodes_.facts(0).pid;
     EXPECT_EQ(start("exit 3").error().message, "node n1 exited with code 3; it printed nothing");
     EXPECT_NE(::kill(first, 0), 0);
+}
+
+TEST_F(NodeGroupTest, OneThreadCanKillANodeForWhichAnotherWaits) {
+    ASSERT_TRUE(start("test -e once || echo up; exec sleep 1000"));
+    ASSERT_TRUE(write_whole_file(directory_.path() + "/once", ""));
+    ASSERT_TRUE(nodes_.restart(0));
+    auto ready =
+        std::async(std::launch::async, [&] { return nodes_.wait_ready(0, kNodeTimeoutMs); });
+    nodes_.kill(0);
+    EXPECT_EQ(ready.get().error().code, Errc::kClosed);
 }
 
 TEST_F(NodeGroupTest, AStopLetsTheNodeShutDown) {

@@ -27,6 +27,7 @@ walrus_room(harness_resilience COLD
           clients/field_checksums.cc clients/record_processor.cc ending/checked_promises.cc
           final_crash.cc ending/final_crash_plan.cc final_reads.cc judgement_report.cc
           explore/operation_choice.cc operator/operation_stream.cc operator/random_operator.cc
+          steps/step_scheduler.cc
   DEPS         walrus::base walrus::harness_cli walrus::harness_driver walrus::harness_history
                walrus::harness_metrics walrus::harness_network walrus::harness_report
                walrus::harness_runner walrus::harness_scenario walrus::harness_workload
@@ -35,6 +36,7 @@ walrus_room(harness_resilience COLD
                walrus::harness_fault walrus::harness_faultfs walrus::harness_streams
   TESTS        group_member_test.cc judgement_test.cc matrix_test.cc prove_test.cc
                clients/writer_records_test.cc run_page_test.cc ageing/ageing_findings_test.cc
+               steps/step_scheduler_test.cc
                timeouts_test.cc clients/recovery_wait_test.cc
                clients/churn_test.cc ageing/resource_sampler_test.cc explore/fault_schedule_test.cc
                losses/loss_table_test.cc availability/availability_test.cc

@@ -17,58 +17,99 @@ namespace {
 
 // How long the nodes run with stalled syncs before all of them lose power.
 constexpr std::uint64_t kSyncStallNs = 100'000'000;
-constexpr std::uint64_t kAckPollNs = 5'000'000;
+constexpr std::uint64_t kPollNs = 5'000'000;
+// How late a timed step may begin, unless the scenario has a timeout multiplier.
+constexpr std::uint64_t kMaxLateNs = 3'000'000'000;
+
+// Returns true if the fault must stop the node or use its files, which a hung disk prevents.
+bool needs_working_disk(FaultKind kind) {
+    return !limits_disk(kind) && least_nodes_to_cut(kind) == 0 && !is_clock_fault(kind) &&
+           kind != FaultKind::kCommand;
+}
+
+// Returns true if both faults set the same state of their target, so that one undoes the other.
+bool replace_each_other(FaultKind one, FaultKind other) {
+    if (is_clock_fault(one)) return is_clock_fault(other);
+    if (is_object_store_fault(one)) return is_object_store_fault(other);
+    return one == other && (one == FaultKind::kLoadBurst || one == FaultKind::kSlowDisk ||
+                            one == FaultKind::kPause || one == FaultKind::kDiskFull ||
+                            one == FaultKind::kDelayConnection);
+}
 
 }  // namespace
 
 FaultRunner::FaultRunner(Parts parts)
     : parts_(std::move(parts)),
       random_(parts_.request.scenario.seed),
-      power_cuts_(
-          {.run_id = parts_.request.run_id,
-           .bundle = std::filesystem::path(parts_.request.logs).parent_path(),
-           .system = as_file_name(parts_.request.system),
-           .state_limit_bytes = parts_.request.scenario.disk_state_limit_bytes,
-           .on_cut = [this](const PowerCutRecord& cut) { parts_.history.power_cut(cut); }}) {
+      power_cuts_({.run_id = parts_.request.run_id,
+                   .bundle = std::filesystem::path(parts_.request.logs).parent_path(),
+                   .system = as_file_name(parts_.request.system),
+                   .state_limit_bytes = parts_.request.scenario.disk_state_limit_bytes,
+                   .on_cut = [this](const PowerCutRecord& cut) { parts_.history.power_cut(cut); }}),
+      is_gone_(node_count()) {
     if (parts_.request.network != nullptr) shaper_.emplace(*parts_.request.network);
 }
 
 void FaultRunner::run(std::uint64_t begin_ns) {
     const ResilienceScenario& scenario = parts_.request.scenario;
-    for (const DueFault& due : due_faults(scenario)) {
-        parts_.clock.wait_until(begin_ns + due.at_ns);
-        wait_for_acks(due.plan->after_acks);
-        if (!must_stop()) run_plan(*due.plan);
-        if (must_stop()) break;
+    const std::lock_guard lock(mutex_);
+    if (!scenario.faults.empty()) {
+        StepScheduler({.scenario = scenario,
+                       .nodes = node_count(),
+                       .clock = parts_.clock,
+                       .threads = *parts_.request.step_threads,
+                       .mutex = mutex_,
+                       .run_step =
+                           [this](const FaultPlan& plan, const StepTurn& turn) {
+                               run_step(plan, turn);
+                               return !must_stop();
+                           }})
+            .run(begin_ns);
     }
-    while (!lasting_.empty()) {
-        auto [plan, active] = std::move(lasting_.front());
-        lasting_.erase(lasting_.begin());
-        heal(*plan, active);
-    }
+    while (!injections_.empty()) heal(injections_.front());
     if (!must_stop()) parts_.clock.wait_until(begin_ns + scenario.phases.fault_ns);
 }
 
 bool FaultRunner::must_stop() {
-    if (!is_obstructed()) parts_.health.check_exits();
+    check_exits();
     return has_stalled_ || parts_.health.has_failure() || !parts_.system.check_client();
 }
 
+void FaultRunner::check_exits(const Injection* except) {
+    if (is_obstructed()) return;
+    std::set<std::uint32_t> exempt;
+    for (const Injection& injection : injections_) {
+        if (&injection == except || injection.stage == Injection::Stage::kLasting) continue;
+        const FaultKind kind = injection.plan.kind;
+        if (kind == FaultKind::kWipedFirst || kind == FaultKind::kCommand) return;
+        for (const ActiveFault& each : injection.faults) {
+            if (each.target.node) exempt.insert(*each.target.node);
+        }
+    }
+    parts_.health.check_exits(exempt);
+}
+
 bool FaultRunner::is_obstructed() const {
-    return std::ranges::any_of(lasting_, [](const auto& lasting) {
-        const FaultKind kind = lasting.first->kind;
-        return kind != FaultKind::kSlowDisk && kind != FaultKind::kSlow &&
-               kind != FaultKind::kThrottleDisk && kind != FaultKind::kThrottleLink &&
-               kind != FaultKind::kSlowDns && kind != FaultKind::kLoadBurst &&
-               !is_object_store_fault(kind);
+    return std::ranges::any_of(injections_, [](const Injection& injection) {
+        const FaultKind kind = injection.plan.kind;
+        return injection.stage == Injection::Stage::kLasting && kind != FaultKind::kSlowDisk &&
+               kind != FaultKind::kSlow && kind != FaultKind::kThrottleDisk &&
+               kind != FaultKind::kThrottleLink && kind != FaultKind::kSlowDns &&
+               kind != FaultKind::kLoadBurst && !is_object_store_fault(kind);
     });
+}
+
+void FaultRunner::wait_for(std::uint64_t duration_ns) {
+    if (duration_ns == 0) return;
+    const std::uint64_t deadline_ns = parts_.clock.monotonic_ns() + duration_ns;
+    unlocked(&mutex_, [&] { parts_.clock.wait_until(deadline_ns); });
 }
 
 void FaultRunner::wait_for_acks(std::uint64_t count) {
     const std::uint64_t target = parts_.acknowledged() + count;
     const auto is_over = [&] { return parts_.acknowledged() >= target || must_stop(); };
-    if (parts_.clock.poll_until(write_timeout_ns(parts_.request.scenario.check), kAckPollNs,
-                                is_over))
+    if (count == 0 ||
+        poll_unlocked(&mutex_, write_timeout_ns(parts_.request.scenario.check), kPollNs, is_over))
         return;
     parts_.history.note(
         fmt::format("after_acks = {}: timed out waiting for the acknowledgements", count));
@@ -116,24 +157,37 @@ Result<std::vector<FaultRunner::Target>> FaultRunner::find_targets(const FaultPl
     return targets;
 }
 
-void FaultRunner::run_plan(const FaultPlan& plan) {
+void FaultRunner::run_step(const FaultPlan& plan, const StepTurn& turn) {
+    wait_for_acks(plan.after_acks);
+    if (must_stop()) return;
     const auto targets = find_targets(plan);
     if (!targets) {
         parts_.history.note(fmt::format("{} of {}: {}", fault_name(plan.kind),
                                         role_name(plan.target), targets.error().message));
         return;
     }
-    if (!plan.in_turn) return inject(plan, *targets);
+    const std::uint64_t now_ns = parts_.clock.monotonic_ns();
+    Repetition step{
+        .plan = plan,
+        .turn = turn,
+        .timing = {.postponed_ns = turn.postponed_ns,
+                   .late_ns = plan.is_timed() ? now_ns - std::min(now_ns, turn.due_ns) : 0,
+                   .max_late_ns = kMaxLateNs * parts_.request.scenario.check.timeout_multiplier,
+                   .during = plan.during}};
+    if (!plan.in_turn) return inject(step, *targets);
     for (const Target& target : *targets) {
-        if (!must_stop()) inject(plan, std::span(&target, 1));
+        if (target.node && is_gone_[*target.node]) continue;  // Another step has removed it.
+        if (!must_stop()) inject(step, std::span(&target, 1));
+        step.timing = {.during = plan.during};  // The other targets have no time of their own.
     }
 }
 
 bool FaultRunner::await_may_stop(std::span<const Target> targets) {
     for (const Target& target : targets) {
         if (has_stalled_ || !target.node) break;
-        const Status allowed =
-            parts_.system.nodes()->broker_admin()->await_may_stop(*target.node, start_timeout_ms());
+        BrokerAdmin& admin = *parts_.system.nodes()->broker_admin();
+        const Status allowed = unlocked(
+            &mutex_, [&] { return admin.await_may_stop(*target.node, start_timeout_ms()); });
         if (allowed) continue;
         parts_.history.stall(
             fmt::format("{} was not safe to stop within {} s, so no further fault was injected: {}",
@@ -163,10 +217,12 @@ std::unique_ptr<Fault> FaultRunner::make(const FaultPlan& plan, const Target& ta
              .shaper = shaper_ ? &*shaper_ : nullptr,
              .dns = request.dns,
              .destroys_quorum = request.destroys_quorum,
-             .is_destroyed = [this](std::uint32_t node) { return destroyed_.contains(node); },
+             .is_destroyed = [this](std::uint32_t node) { return is_gone_[node].load(); },
              .power_cuts = &power_cuts_,
              .fault_id = id,
-             .object_store = request.object_store},
+             .object_store = request.object_store,
+             .mutex = &mutex_,
+             .broken_links = &broken_links_},
             *target.node);
     }
     Settings placeholders = {{"node", target.name}};
@@ -181,10 +237,13 @@ std::unique_ptr<Fault> FaultRunner::make(const FaultPlan& plan, const Target& ta
         plan, {.placeholders = std::move(placeholders),
                .working_directory = std::filesystem::path(request.scenario.path).parent_path(),
                .state_directory = request.directory,
-               .id = id});
+               .id = id,
+               .mutex = &mutex_});
 }
 
-void FaultRunner::start_together(const FaultPlan& plan, std::vector<ActiveFault>& active) {
+void FaultRunner::start_together(Repetition& step, Injection& injection) {
+    const FaultPlan& plan = step.plan;
+    std::vector<ActiveFault>& active = injection.faults;
     std::vector<ProcessSignal*> signals;
     for (ActiveFault& each : active) {
         if (ProcessSignal* signal = each.fault->prepare()) signals.push_back(signal);
@@ -196,22 +255,57 @@ void FaultRunner::start_together(const FaultPlan& plan, std::vector<ActiveFault>
         // Preparing again finds the processes that the nodes started meanwhile.
         for (ActiveFault& each : active) each.fault->prepare();
     }
+    std::uint64_t signalled_ns = 0;
     if (!signals.empty()) {
         for (const ActiveFault& each : active) record(plan, each, "begun", std::string());
         for (ProcessSignal* signal : signals) signal->send();
+        signalled_ns = parts_.clock.monotonic_ns();
         for (ActiveFault& each : active) each.fault->after_signals();
     }
-    for (ActiveFault& each : active) {
-        if (signals.empty()) record(plan, each, "begun", std::string());
-        const auto injected = each.fault->inject();
-        if (!injected) each.injection_error = injected.error().message;
-        record(plan, each, "witnessed", injected);
-        if (plan.kind == FaultKind::kDestroy) destroyed_.insert(*each.target.node);
-        if (plan.kind == FaultKind::kDestroy || (injected && plan.kind == FaultKind::kCorrupt))
-            parts_.health.mark_damaged(*each.target.node);
-        if (injected && plan.kind == FaultKind::kTerm)
-            parts_.health.check_shutdown(*each.target.node);
+    for (ActiveFault& each : active) start(step, injection, each, signalled_ns);
+    mark_in_progress(step, injection);
+}
+
+void FaultRunner::start(Repetition& step, Injection& injection, ActiveFault& fault,
+                        std::uint64_t signalled_ns) {
+    const FaultPlan& plan = step.plan;
+    if (signalled_ns == 0) record(plan, fault, "begun", std::string());
+    // These steps act from their start on.  The others are in effect only once they are witnessed.
+    const bool is_gradual = is_operation(plan.kind) || plan.kind == FaultKind::kTerm ||
+                            plan.kind == FaultKind::kRestartStorm;
+    FaultTiming timing = step.timing;
+    timing.hit_ns = signalled_ns == 0 && is_gradual ? parts_.clock.monotonic_ns() : signalled_ns;
+    if (is_gradual) mark_in_progress(step, injection);
+    const auto injected = fault.fault->inject();
+    if (timing.hit_ns == 0) timing.hit_ns = parts_.clock.monotonic_ns();
+    if (!injected) fault.injection_error = injected.error().message;
+    record(plan, fault, "witnessed", injected);
+    parts_.history.fault_timing(fault.id, timing);
+    record_progress(injection, StepEnd::kInjected, fault.fault->operation_end_ns());
+    if (!fault.target.node) return;
+    const std::uint32_t node = *fault.target.node;
+    const bool is_removed = injected && plan.kind == FaultKind::kDecommission;
+    if (plan.kind == FaultKind::kDestroy || is_removed) is_gone_[node] = true;
+    if (is_gone_[node] || (injected && plan.kind == FaultKind::kCorrupt))
+        parts_.health.mark_damaged(node);
+    const bool has_shut_down = plan.kind == FaultKind::kTerm || is_removed;
+    if (injected && has_shut_down && parts_.health.has_exited(node))
+        parts_.health.check_shutdown(node);
+}
+
+void FaultRunner::mark_in_progress(Repetition& step, Injection& injection) {
+    if (step.begin_ns == 0) {
+        step.begin_ns = parts_.clock.monotonic_ns();
+        step.turn.on_progress();
     }
+    injection.step_begin_ns = step.begin_ns;
+}
+
+void FaultRunner::record_progress(const Injection& injection, StepEnd end, std::uint64_t end_ns) {
+    if (injection.plan.name.empty() || injection.plan.end != end) return;
+    parts_.history.step(
+        {.name = injection.plan.name,
+         .span = {injection.step_begin_ns, std::max(injection.step_begin_ns, end_ns)}});
 }
 
 void FaultRunner::check_disk_is_used(std::uint64_t acknowledged) {
@@ -228,26 +322,34 @@ void FaultRunner::check_disk_is_used(std::uint64_t acknowledged) {
     if (!used) parts_.history.note(used.error().message);
 }
 
-bool FaultRunner::is_blocked_by_hung_disk(const FaultPlan& plan, std::span<const Target> targets) {
-    if (limits_disk(plan.kind) || least_nodes_to_cut(plan.kind) > 0 || is_clock_fault(plan.kind) ||
-        plan.kind == FaultKind::kCommand)
-        return false;
-    for (const auto& [earlier, active] : lasting_) {
-        if (earlier->kind != FaultKind::kHungDisk) continue;
-        for (const ActiveFault& hung : active) {
-            if (plan.kind != FaultKind::kWipedFirst &&
-                std::ranges::count(targets, hung.target.name, &Target::name) == 0)
-                continue;
+bool FaultRunner::has_conflict(const FaultPlan& plan, std::span<const Target> targets) {
+    for (const Injection& earlier : injections_) {
+        const FaultKind kind = earlier.plan.kind;
+        for (const ActiveFault& other : earlier.faults) {
+            const bool is_shared =
+                std::ranges::count(targets, other.target.name, &Target::name) > 0;
+            if (other.is_undone || !(is_shared || plan.kind == FaultKind::kWipedFirst)) continue;
+            if (kind == FaultKind::kHungDisk && needs_working_disk(plan.kind)) {
+                parts_.history.note(
+                    fmt::format("{} was not injected, because {} can neither stop nor exit while "
+                                "its disk hangs",
+                                fault_name(plan.kind), other.target.name));
+                return true;
+            }
+            if (!replace_each_other(kind, plan.kind)) continue;
             parts_.history.note(fmt::format(
-                "{} was not injected, because {} can neither stop nor exit while its disk hangs",
-                fault_name(plan.kind), hung.target.name));
+                "{} of {} was not injected, because it would undo fault {} ({}), which is still "
+                "active; choose another target or a later at",
+                fault_name(plan.kind), other.target.name, other.id, fault_name(kind)));
             return true;
         }
     }
     return false;
 }
 
-void FaultRunner::check_effect(const FaultPlan& plan, std::vector<ActiveFault>& active) {
+void FaultRunner::check_effect(Injection& injection) {
+    const FaultPlan& plan = injection.plan;
+    std::vector<ActiveFault>& active = injection.faults;
     std::vector<std::string> reasons;
     for (ActiveFault& each : active) {
         const Status effect = each.fault->check_effect();
@@ -259,30 +361,35 @@ void FaultRunner::check_effect(const FaultPlan& plan, std::vector<ActiveFault>& 
     if (reasons.size() == active.size()) parts_.history.note(reasons.front());
 }
 
-void FaultRunner::inject(const FaultPlan& plan, std::span<const Target> targets) {
-    if (is_blocked_by_hung_disk(plan, targets)) return;
-    if (plan.await_may_stop && !await_may_stop(targets)) return;
-    std::vector<ActiveFault> active;
+void FaultRunner::inject(Repetition& step, std::span<const Target> targets) {
+    const FaultPlan& plan = step.plan;
+    if (plan.await_may_stop && (!await_may_stop(targets) || must_stop())) return;
+    if (has_conflict(plan, targets)) return;
+    Injection& injection = injections_.emplace_back(Injection{.plan = plan});
     for (const Target& target : targets) {
         const std::uint32_t id = next_id_++;
-        active.push_back({.id = id, .target = target, .fault = make(plan, target, id)});
+        injection.faults.push_back({.id = id, .target = target, .fault = make(plan, target, id)});
     }
     const std::uint64_t acknowledged = parts_.acknowledged();
     if (limits_disk(plan.kind)) check_disk_is_used(acknowledged);
-    start_together(plan, active);
+    start_together(step, injection);
     if (needs_fault_disk(plan.kind)) check_disk_is_used(acknowledged);
-    parts_.clock.wait_until(parts_.clock.monotonic_ns() + plan.duration_ns);
+    wait_for(plan.duration_ns);
     if (plan.lasts) {
-        lasting_.emplace_back(&plan, std::move(active));
+        injection.stage = Injection::Stage::kLasting;
     } else {
-        heal(plan, active);
+        heal(injection);
     }
 }
 
-void FaultRunner::heal(const FaultPlan& plan, std::vector<ActiveFault>& active) {
+void FaultRunner::heal(Injection& injection) {
+    const FaultPlan& plan = injection.plan;
+    std::vector<ActiveFault>& active = injection.faults;
+    injection.stage = Injection::Stage::kActive;
+    record_progress(injection, StepEnd::kHealing, parts_.clock.monotonic_ns());
     // Healing a slow disk restarts a node that has exited, which would hide its crash.
-    if (plan.kind == FaultKind::kSlowDisk && !is_obstructed()) parts_.health.check_exits();
-    check_effect(plan, active);
+    if (plan.kind == FaultKind::kSlowDisk) check_exits(&injection);
+    check_effect(injection);
     for (ActiveFault& each : active) {
         if (plan.kind == FaultKind::kHungDisk && parts_.health.has_exited(*each.target.node))
             parts_.health.check_shutdown(*each.target.node);
@@ -296,8 +403,10 @@ void FaultRunner::heal(const FaultPlan& plan, std::vector<ActiveFault>& active) 
                                         fault_name(plan.kind), each.target.name,
                                         undone.error().message));
     }
+    injection.stage = Injection::Stage::kRecovering;
+    ++undone_count_;
     for (ActiveFault& each : active) {
-        const auto healed = each.fault->await_healed();
+        const auto healed = await_healed(*each.fault);
         healed_ns_ = parts_.clock.monotonic_ns();
         if (!healed && each.is_undone && each.target.node && !is_obstructed()) {
             parts_.health.restart_failed(*each.target.node, healed.error());
@@ -310,7 +419,21 @@ void FaultRunner::heal(const FaultPlan& plan, std::vector<ActiveFault>& active) 
         parts_.sampler->node_healed(*each.target.node, each.healing_ns,
                                     !replaces_broker(fault_name(plan.kind)));
     }
-    parts_.clock.wait_until(parts_.clock.monotonic_ns() + plan.settle_ns);
+    record_progress(injection, StepEnd::kHealed, healed_ns_);
+    injections_.remove_if([&](const Injection& other) { return &other == &injection; });
+    wait_for(plan.settle_ns);
+}
+
+Result<std::string> FaultRunner::await_healed(Fault& fault) {
+    const auto is_calm = [this] {
+        return std::ranges::count(injections_, Injection::Stage::kActive, &Injection::stage) == 0;
+    };
+    for (;;) {
+        const std::uint64_t undone_before = undone_count_;
+        auto healed = unlocked(&mutex_, [&] { return fault.await_healed(); });
+        if (healed || (is_calm() && undone_count_ == undone_before)) return healed;
+        while (!is_calm()) wait_for(kPollNs);
+    }
 }
 
 void FaultRunner::record(const FaultPlan& plan, const ActiveFault& fault, std::string_view state,
@@ -328,6 +451,10 @@ void FaultRunner::record(const FaultPlan& plan, const ActiveFault& fault, std::s
                           .state = seen ? state : "failed",
                           .what = seen ? *seen : seen.error().message},
                          parts_.clock.monotonic_ns());
+}
+
+std::uint32_t FaultRunner::node_count() const {
+    return parts_.system.nodes() == nullptr ? 0 : parts_.system.nodes()->count();
 }
 
 std::uint64_t FaultRunner::start_timeout_ms() const {

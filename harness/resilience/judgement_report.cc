@@ -203,16 +203,30 @@ std::string failed_text(const History& history, std::uint64_t failed, TimeSpan s
                        format_count(failed - aborted));
 }
 
+// Returns what is notable about the start of a fault, such as ` during "drain"`.
+std::string timing_text(const FaultTiming& timing) {
+    constexpr std::uint64_t kNotableNs = 500'000'000;
+    std::string text = timing.during.empty() ? "" : fmt::format(" during \"{}\"", timing.during);
+    if (timing.postponed_ns >= kNotableNs) {
+        text += fmt::format(" (postponed by {} until earlier steps had ended)",
+                            format_duration(timing.postponed_ns));
+    }
+    if (timing.late_ns >= kNotableNs)
+        text += fmt::format(" ({} late)", format_duration(timing.late_ns));
+    return text;
+}
+
 // Returns one line for each fault.
 std::string faults_text(const History& history, const ProofJudgement& judgement) {
     std::string text;
     for (const FaultFigures& figures : judgement.recovery.faults) {
         const FaultRecord& fault = history.faults[figures.id];
         text += fmt::format(
-            "  fault {}: {} of {}: lasted {}, first ack {}, recovered {}; {} of {} appends during "
+            "  fault {}: {} of {}{}: lasted {}, first ack {}, recovered {}; {} of {} appends "
+            "during "
             "the fault were acknowledged\n",
-            fault.id, fault.kind, fault.node, format_duration(figures.down_ns),
-            time_after(figures.first_ack_ns, "injection"),
+            fault.id, fault.kind, fault.node, timing_text(fault.timing),
+            format_duration(figures.down_ns), time_after(figures.first_ack_ns, "injection"),
             time_after(figures.recovered_ns, "healing began"), format_count(figures.acknowledged),
             format_count(figures.attempts));
     }
@@ -256,6 +270,10 @@ json judgement_json(const History& history, const ProofJudgement& judgement) {
                           {"healing_ns", fault.healing_ns},
                           {"healed_ns", fault.healed_ns},
                           {"what", fault.what}});
+        if (fault.timing.hit_ns == 0) continue;
+        faults.back().update({{"during", fault.timing.during},
+                              {"postponed_ns", fault.timing.postponed_ns},
+                              {"late_ns", fault.timing.late_ns}});
     }
     json document = {{"system", history.header.system},
                      {"version", history.header.version},

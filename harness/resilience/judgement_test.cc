@@ -268,5 +268,18 @@ TEST(Judgement, ADeliberateAbortIsNotPrintedAsAFailure) {
     EXPECT_THAT(text, HasSubstr("4 appends, 2 aborted on purpose, 1 failed,"));
 }
 
+TEST(Judgement, AFaultThatMissedItsMomentProvesNothing) {
+    History history = killed().done();
+    FaultTiming& timing = history.faults[0].timing;
+    timing = {.hit_ns = 50, .late_ns = 3, .max_late_ns = 3, .during = "drain"};
+    history.steps = {{"drain", {10, 20}}, {"drain", {40, 60}}, {"other", {0, 100}}};
+    EXPECT_EQ(judge(history, {}).outcome, ProofOutcome::kPassed);
+    timing.hit_ns = 30;
+    EXPECT_THAT(judge(history, {}).reasons, ElementsAre(HasSubstr("missed the step \"drain\"")));
+    timing = {.hit_ns = 50, .late_ns = 4, .max_late_ns = 3};
+    EXPECT_THAT(judge(history, {}).reasons, ElementsAre(HasSubstr("began 4 ns late")));
+    EXPECT_EQ(judge(history, {}).outcome, ProofOutcome::kInvalid);
+}
+
 }  // namespace
 }  // namespace walrus::harness

@@ -10,8 +10,9 @@
 
 namespace walrus::harness {
 
-void NodeHealth::check_exits() {
+void NodeHealth::check_exits(const std::set<std::uint32_t>& exempt) {
     for (std::uint32_t node = 0; nodes_ != nullptr && node < nodes_->count(); ++node) {
+        if (exempt.contains(node)) continue;
         const NodeFacts facts = nodes_->facts(node);
         if (damaged_.contains(node) || !has_exited(node) || !down_.insert(facts.name).second)
             continue;

@@ -10,7 +10,7 @@
 
 namespace walrus::harness {
 
-// Used by the thread that opened the system.  The arguments must outlive it.
+// Used by one thread at a time.  The arguments must outlive it.
 class NodeHealth {
 public:
     // `nodes` is null if the harness did not start the system.
@@ -20,9 +20,9 @@ public:
           may_refuse_(may_refuse),
           has_faulty_disk_(has_faulty_disk) {}
 
-    // Records a crash for each node that has exited and is not yet known to be down.  No fault that
-    // can stop a node may be active.
-    void check_exits();
+    // Records a crash for each node that has exited and is not yet known to be down.  A fault that
+    // can stop a node may be active only on the nodes of `exempt`.
+    void check_exits(const std::set<std::uint32_t>& exempt = {});
     // Records a crash if the node, which was asked to shut down, died of a bug such as SIGSEGV.
     void check_shutdown(std::uint32_t node);
     // Records that a restarted node exited or did not become ready, unless the scenario allows it.

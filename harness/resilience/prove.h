@@ -13,6 +13,7 @@
 #include "harness/resilience/faultfs/node_disks.h"
 #include "harness/resilience/network/network.h"
 #include "harness/resilience/network/object_store_proxy.h"
+#include "harness/resilience/steps/step_threads.h"
 #include "harness/scenario/resilience.h"
 
 namespace walrus::harness {
@@ -37,6 +38,7 @@ struct ProveRequest {
     bool destroys_quorum = false;
     ObjectStoreProxy* object_store = nullptr;  // Null unless the scenario has an object store.
     FinalCrashPlan final_crash = {};           // A power cut needs `disk`.
+    StepThreads* step_threads = nullptr;       // A scenario with faults needs them.
 };
 
 // Phases: warm-up, steady, fault (until every fault is healed), healed, final.  In the last one

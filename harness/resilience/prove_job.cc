@@ -31,6 +31,7 @@ struct Parts {
     std::unique_ptr<DnsServer> dns;
     std::unique_ptr<NodeClocks> clocks;
     std::unique_ptr<ObjectStoreServer> object_store;
+    StepThreads step_threads;
     std::unique_ptr<System> system;
 
     // Fails if a client, a volume or the object store broke.
@@ -250,7 +251,8 @@ Status do_prove_job(const Registry& registry, Job job, std::shared_ptr<void>& he
                .dns = parts->dns.get(),
                .destroys_quorum = destroys_quorum(*scenario, job.system),
                .object_store = parts->object_store ? &parts->object_store->proxy() : nullptr,
-               .final_crash = *final_crash},
+               .final_crash = *final_crash,
+               .step_threads = &parts->step_threads},
               machine_clock());
     Status intact = parts->check_intact();
     if (intact) return proved;

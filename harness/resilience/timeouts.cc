@@ -5,6 +5,16 @@
 #include "harness/driver/settings.h"
 
 namespace walrus::harness {
+namespace {
+
+// Returns how often the step that `plan` happens during is carried out, or 1 if there is none.
+std::uint64_t rounds_of(const ResilienceScenario& scenario, const FaultPlan& plan) {
+    if (plan.during.empty()) return 1;
+    const FaultPlan& outer = *std::ranges::find(scenario.faults, plan.during, &FaultPlan::name);
+    return outer.times * rounds_of(scenario, outer);
+}
+
+}  // namespace
 
 std::uint64_t restart_timeout_ms(const ResilienceScenario& scenario, const std::string& system) {
     std::uint64_t timeout_ns = scenario.check.recovery_timeout_ns;
@@ -43,11 +53,14 @@ std::uint64_t worker_timeout_ms(const ResilienceScenario& scenario, const System
     for (const DueFault& due : due_faults(scenario)) {
         const FaultPlan& plan = *due.plan;
         const std::uint64_t targets = std::max<std::uint64_t>(nodes, plan.nodes.size());
-        last_due_ns = std::max(last_due_ns, due.at_ns);
-        total_ns += 2 * targets * plan.command_timeout_ns +
-                    (plan.in_turn ? targets : 1) * (plan.duration_ns + plan.settle_ns);
-        if (plan.after_acks > 0) total_ns += write_timeout_ns(scenario.check);
-        starts += plan.await_may_stop ? 2 * nodes : nodes;
+        std::uint64_t step_ns = 2 * targets * plan.command_timeout_ns +
+                                (plan.in_turn ? targets : 1) * (plan.duration_ns + plan.settle_ns);
+        if (plan.after_acks > 0) step_ns += write_timeout_ns(scenario.check);
+        if (plan.during.empty()) last_due_ns = std::max(last_due_ns, due.at_ns);
+        if (!plan.during.empty()) step_ns += due.at_ns;
+        const std::uint64_t rounds = rounds_of(scenario, plan);
+        total_ns += rounds * step_ns;
+        starts += rounds * (plan.await_may_stop ? 2 * nodes : nodes);
     }
     return (total_ns + last_due_ns) / 1'000'000 +
            starts * restart_timeout_ms(scenario, system.name) +

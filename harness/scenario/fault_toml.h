@@ -12,6 +12,10 @@ void read_clock_fault(TomlTable& table, FaultPlan& plan);
 void read_connection_fault(TomlTable& table, NetworkKind network, FaultPlan& plan);
 void read_load_burst(TomlTable& table, FaultPlan& plan);
 void read_command_fault(TomlTable& table, FaultPlan& plan);
+// Reads `name` and `during`, and notes which other keys decide when the step begins and ends.
+void read_step_order(TomlTable& table, FaultPlan& plan);
+// Adds a problem for each name that is used twice, and for each `during` that can never begin.
+void check_step_names(const std::vector<FaultPlan>& plans, Problems& problems);
 
 // Fails with kInvalidArgument if the fault's targets or commands do not fit the system.
 Status check_fault_against(const FaultPlan& plan, const SystemSpec& system);

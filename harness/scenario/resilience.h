@@ -31,12 +31,13 @@ enum class FaultKind {
     kWipe,        // Killed, and all its data removed.  A new member; where none can be, as it was.
     kWipedFirst,  // All killed, one wiped and started alone.  The others, then as kWipe.
     kRecycle,     // Taken out by way of the others.  A new member, on nothing.
-    kBitFlip,     // Killed, and one bit of an acknowledged record on its disk flipped.  Started.
-    kDiskFull,    // Its file system filled up.  Space given back.
-    kPowerLoss,   // Killed, and what was not synced is gone.  Started again.
-    kEioOnSync,   // Its next sync fails.  Killed, what that sync was for is gone; started.
-    kSlowDisk,    // Each write and sync takes longer.  As fast as before.
-    kHungDisk,    // No disk request completes.
+    kDecommission,  // Removed from the cluster while it runs, and not replaced.
+    kBitFlip,       // Killed, and one bit of an acknowledged record on its disk flipped.  Started.
+    kDiskFull,      // Its file system filled up.  Space given back.
+    kPowerLoss,     // Killed, and what was not synced is gone.  Started again.
+    kEioOnSync,     // Its next sync fails.  Killed, what that sync was for is gone; started.
+    kSlowDisk,      // Each write and sync takes longer.  As fast as before.
+    kHungDisk,      // No disk request completes.
     kThrottleDisk,  // The disk has a latency, an IOPS cap or a throughput cap.
     kCorrupt,       // As kBitFlip, while the node keeps running.
     kDestroy,       // The node is killed, loses its data, and never returns.
@@ -81,7 +82,13 @@ inline bool needs_namespaces(FaultKind kind) {
 }
 // Returns true for the faults that healing does not undo.
 inline bool is_permanent(FaultKind kind) {
-    return kind == FaultKind::kCorrupt || kind == FaultKind::kDestroy;
+    return kind == FaultKind::kCorrupt || kind == FaultKind::kDestroy ||
+           kind == FaultKind::kDecommission;
+}
+// Returns true for the steps that take as long as they need, whatever their `duration` is.
+inline bool is_operation(FaultKind kind) {
+    return kind == FaultKind::kCommand || kind == FaultKind::kDecommission ||
+           kind == FaultKind::kRecycle;
 }
 // Returns true if the fault needs a disk that can lose unsynced data.
 bool needs_fault_disk(FaultKind kind);
@@ -92,6 +99,9 @@ std::optional<std::uint32_t> node_index(std::string_view name);
 std::uint32_t least_nodes_to_cut(FaultKind kind);
 // How many nodes the fault needs in all.
 std::uint32_t least_nodes(FaultKind kind);
+
+// The moment until which a step is in progress, so that another step can happen during it.
+enum class StepEnd { kInjected, kHealing, kHealed };
 
 struct FaultPlan {
     FaultKind kind = FaultKind::kKill;
@@ -129,8 +139,19 @@ struct FaultPlan {
     std::uint64_t command_timeout_ns = 0;
     std::uint64_t load_factor = 4;    // For kLoadBurst.
     std::optional<Role> except = {};  // Nodes with this role are removed from the targets.
-    std::uint64_t settle_ns = 0;  // The time after healing in which nothing is injected or healed.
+    std::uint64_t settle_ns = 0;      // The time after healing for which later steps wait.
+    std::string name = {};
+    // The name of the step during which this one happens.  `at_ns` then counts from its start.
+    std::string during = {};
+    bool has_at = false;
+    StepEnd end = StepEnd::kHealing;
+
+    // Returns true if the step begins at a time, and not when the earlier steps have ended.
+    bool is_timed() const { return (has_at || !during.empty()) && after_acks == 0; }
 };
+
+// Returns the highest number of nodes that one repetition of the plan can hit.
+std::uint32_t max_targets(const FaultPlan& plan, std::uint32_t nodes, std::uint32_t replicas);
 
 // Short-lived clients and topics beside the load.  An interval of 0 turns that kind of churn off.
 struct ChurnPlan {

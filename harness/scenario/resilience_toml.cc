@@ -51,6 +51,7 @@ constexpr auto kFaultKindFacts = std::to_array<FaultKindFacts>({
     {FaultKind::kSlowDisk, "slow-disk"},
     {FaultKind::kWipedFirst, "wiped-first"},
     {FaultKind::kRecycle, "recycle"},
+    {FaultKind::kDecommission, "decommission"},
     {FaultKind::kDelayConnection, "delay-connection", 1},
     {FaultKind::kHungDisk, "hung-disk"},
     {FaultKind::kThrottleDisk, "throttle-disk"},
@@ -261,6 +262,7 @@ void read_fault(const toml::table& node, ResilienceScenario& scenario, Problems&
     read_clock_fault(table, plan);
     read_command_fault(table, plan);
     read_load_burst(table, plan);
+    read_step_order(table, plan);
     table.finish();
     scenario.faults.push_back(plan);
 }
@@ -340,6 +342,7 @@ ResilienceScenario read_resilience(const toml::table& root, const std::string& p
     read_operator(table.table("operator"), scenario.load.operator_plan, problems);
     read_phases(table.table("phases"), scenario.phases, problems);
     for (const toml::table* fault : table.tables("fault")) read_fault(*fault, scenario, problems);
+    check_step_names(scenario.faults, problems);
     read_check(table.table("check"), scenario.check, problems);
     read_availability(table.table("availability"), scenario, problems);
     read_expected_limits(table.table("check"), scenario, problems);
@@ -405,7 +408,9 @@ std::uint32_t least_nodes_to_cut(FaultKind kind) {
 
 std::uint32_t least_nodes(FaultKind kind) {
     // Without the node, the others have to be a majority.
-    if (kind == FaultKind::kWipedFirst || kind == FaultKind::kRecycle) return 3;
+    if (kind == FaultKind::kWipedFirst || kind == FaultKind::kRecycle ||
+        kind == FaultKind::kDecommission)
+        return 3;
     if (is_permanent(kind)) return 2;
     return std::max(1U, least_nodes_to_cut(kind));
 }

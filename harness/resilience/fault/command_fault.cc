@@ -9,6 +9,7 @@
 #include "harness/driver/command_template.h"
 #include "harness/driver/secrets.h"
 #include "harness/driver/supervised_process.h"
+#include "harness/metrics/paced_clock.h"
 #include "walrus/base/text.h"
 
 namespace walrus::harness {
@@ -43,10 +44,15 @@ public:
             fmt::format("{}", timeout_ms()) + '\0' + context_.working_directory + '\0';
         for (const std::string& argument : *heal) record += argument + '\0';
         WALRUS_RETURN_IF_ERROR(write_whole_file(pending_file_, record));
-        return run(plan_.inject_command);
+        return unlocked(context_.mutex, [&] {
+            auto seen = run(plan_.inject_command);
+            end_ns_ = machine_clock().monotonic_ns();
+            return seen;
+        });
     }
+    std::uint64_t operation_end_ns() const override { return end_ns_; }
     Result<std::string> heal() override {
-        healed_ = run(plan_.heal_command);
+        healed_ = unlocked(context_.mutex, [&] { return run(plan_.heal_command); });
         std::error_code ignored;
         if (healed_) std::filesystem::remove(pending_file_, ignored);
         return healed_;
@@ -66,6 +72,7 @@ private:
     const FaultPlan plan_;
     const CommandFaultContext context_;
     const std::string pending_file_;
+    std::uint64_t end_ns_ = 0;
     Result<std::string> healed_ = std::string();
 };
 

@@ -14,7 +14,8 @@ struct CommandFaultContext {
     std::string working_directory;
     // While the fault is not healed, a file in this directory records its heal command.
     std::string state_directory;
-    std::uint32_t id = 0;  // Unique within the run.
+    std::uint32_t id = 0;         // Unique within the run.
+    std::mutex* mutex = nullptr;  // As in FaultTools.
 };
 
 std::unique_ptr<Fault> make_command_fault(const FaultPlan& plan, CommandFaultContext context);

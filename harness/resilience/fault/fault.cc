@@ -40,7 +40,8 @@ public:
             last = std::move(*killed);
             if (i + 1 == restarts_) break;
             WALRUS_RETURN_IF_ERROR(tools_.nodes.start(node_));
-            clock.wait_until(clock.monotonic_ns() + tools_.random.below(kStormGapNs));
+            const std::uint64_t next_ns = clock.monotonic_ns() + tools_.random.below(kStormGapNs);
+            unlocked(tools_.mutex, [&] { clock.wait_until(next_ns); });
         }
         return fmt::format("killed {} times; {}", restarts_, last);
     }
@@ -111,6 +112,17 @@ private:
 
 }  // namespace
 
+bool poll_unlocked(std::mutex* mutex, std::uint64_t timeout_ns, std::uint64_t interval_ns,
+                   const std::function<bool()>& is_done) {
+    return unlocked(mutex, [&] {
+        return machine_clock().poll_until(timeout_ns, interval_ns, [&] {
+            const auto lock =
+                mutex == nullptr ? std::unique_lock<std::mutex>() : std::unique_lock(*mutex);
+            return is_done();
+        });
+    });
+}
+
 Status check_host_can_inject(FaultKind kind) {
     if (needs_fault_disk(kind) || limits_disk(kind)) return FaultDisk::check_present();
     if (is_clock_fault(kind)) return NodeClocks::check_present();
@@ -136,6 +148,7 @@ std::unique_ptr<Fault> make_fault(const FaultPlan& plan, const FaultTools& tools
         case FaultKind::kFailObjectStore:
         case FaultKind::kCutObjectStore:
         case FaultKind::kSlowDns: return make_gray_fault(plan, tools, node);
+        case FaultKind::kDecommission:
         case FaultKind::kDestroy:
         case FaultKind::kWipe:
         case FaultKind::kWipedFirst:

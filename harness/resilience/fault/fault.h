@@ -4,7 +4,9 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "harness/driver/nodes.h"
@@ -27,6 +29,20 @@ namespace walrus::harness {
 // How long a broker may take to start, unless the scenario has a timeout multiplier.
 inline constexpr std::uint64_t kStartTimeoutMs = 60'000;
 
+// Calls `work` while the mutex, which the caller holds, is released.  `mutex` may be null.
+template <class Work>
+auto unlocked(std::mutex* mutex, const Work& work) {
+    const auto lock_again = [](std::mutex* released) { released->lock(); };
+    if (mutex != nullptr) mutex->unlock();
+    const std::unique_ptr<std::mutex, decltype(lock_again)> guard(mutex, lock_again);
+    return work();
+}
+
+// Calls `is_done` every `interval_ns` with the mutex held, and releases the mutex in between.
+// Returns false after the timeout.
+bool poll_unlocked(std::mutex* mutex, std::uint64_t timeout_ns, std::uint64_t interval_ns,
+                   const std::function<bool()>& is_done);
+
 // What faults work with; all of it outlives them.
 struct FaultTools {
     Nodes& nodes;
@@ -41,17 +57,23 @@ struct FaultTools {
     LinkShaper* shaper = nullptr;  // Null without a network.
     DnsServer* dns = nullptr;      // Null unless the scenario has slow DNS.
     bool destroys_quorum = false;  // The scenario destroys too many nodes for a recovery.
-    // Returns true if a fault has destroyed the node.  Healing an earlier fault must not start it.
+    // Returns true if a step has destroyed or decommissioned the node, which must then stay down.
+    // It is thread-safe.
     std::function<bool(std::uint32_t)> is_destroyed = [](std::uint32_t) { return false; };
     PowerCutRecorder* power_cuts = nullptr;  // If it is null, no evidence is collected.
     std::uint32_t fault_id = 0;
     ObjectStoreProxy* object_store = nullptr;  // Null unless the scenario has an object store.
+    // The caller holds this mutex, unless it is null.  A fault releases it for long waits, so that
+    // other steps can run meanwhile.
+    std::mutex* mutex = nullptr;
+    // The links that the active faults have broken, once for each fault.  It may be null.
+    std::multiset<Link>* broken_links = nullptr;
 };
 
 // Fails with kUnsupported, and says what is missing, if this host cannot inject the fault.
 Status check_host_can_inject(FaultKind kind);
 
-// Used by the thread that uses the nodes.  heal() and then await_healed() are called once each,
+// Used by one thread at a time.  heal() and then await_healed() are called once each,
 // after inject(), whether that succeeded or not.  They are two so that several nodes, which may
 // need each other, can be brought back together.
 class Fault {
@@ -69,10 +91,14 @@ public:
     // Fails if the node never ran into the fault.  It is called just before heal(), for the faults
     // whose effect inject() cannot wait for.
     virtual Status check_effect() { return {}; }
+    // Returns the time at which a successful or failed operation ended, if inject() has waited for
+    // one, and otherwise 0.  inject() can return later, because it must get the mutex back.
+    virtual std::uint64_t operation_end_ns() const { return 0; }
     // Undoes it.
     virtual Result<std::string> heal() = 0;
     // Returns when the node answers clients again, with what was seen.  It returns immediately
-    // after a fault that leaves the node running.
+    // after a fault that leaves the node running.  It is called without FaultTools::mutex, and
+    // again after a failure that another step may have caused.
     virtual Result<std::string> await_healed() { return std::string(); }
 };
 

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "harness/metrics/paced_clock.h"
 #include "harness/resilience/fault/data_fault.h"
 #include "harness/resilience/fault/node_fault.h"
 #include "harness/resilience/fault/process_control.h"
@@ -22,7 +23,7 @@ public:
 
     Result<std::string> heal() override {
         if (members() == nullptr) return NodeFault::heal();
-        const auto removed = members()->remove(node_);
+        const auto removed = unlocked(tools_.mutex, [&] { return members()->remove(node_); });
         if (!removed) return removed;
         const auto joined = members()->join(node_);
         if (!joined) return joined;
@@ -94,7 +95,9 @@ public:
         }
         for (std::uint32_t node = 0; node < tools_.nodes.count(); ++node) {
             if (node == node_) continue;
-            WALRUS_RETURN_IF_ERROR(tools_.nodes.wait_ready(node, tools_.start_timeout_ms));
+            WALRUS_RETURN_IF_ERROR(unlocked(tools_.mutex, [&] {
+                return tools_.nodes.wait_ready(node, tools_.start_timeout_ms);
+            }));
         }
         auto healed = ReplacedFault::heal();
         if (!healed) return healed;
@@ -106,7 +109,7 @@ public:
     }
 };
 
-class RecycleFault final : public ReplacedFault {
+class RecycleFault : public ReplacedFault {
 public:
     using ReplacedFault::ReplacedFault;
 
@@ -114,12 +117,27 @@ public:
         if (members() == nullptr) {
             return Error{Errc::kUnsupported, "this system does not support membership changes"};
         }
-        return members()->remove(node_);
+        return unlocked(tools_.mutex, [&] {
+            auto removed = members()->remove(node_);
+            end_ns_ = machine_clock().monotonic_ns();
+            return removed;
+        });
     }
+    std::uint64_t operation_end_ns() const final { return end_ns_; }
     Result<std::string> heal() override {
         if (members() == nullptr) return std::string("nothing was done");
         return members()->join(node_);
     }
+
+private:
+    std::uint64_t end_ns_ = 0;
+};
+
+class DecommissionFault final : public RecycleFault {
+public:
+    using RecycleFault::RecycleFault;
+    Result<std::string> heal() override { return std::string("no broker replaces the node"); }
+    Result<std::string> await_healed() override { return std::string(); }
 };
 
 }  // namespace
@@ -128,6 +146,7 @@ std::unique_ptr<Fault> make_membership_fault(const FaultPlan& plan, const FaultT
                                              std::uint32_t node) {
     switch (plan.kind) {
         case FaultKind::kRecycle: return std::make_unique<RecycleFault>(tools, node);
+        case FaultKind::kDecommission: return std::make_unique<DecommissionFault>(tools, node);
         case FaultKind::kWipedFirst: return std::make_unique<WipedFirstFault>(tools, node);
         case FaultKind::kDestroy: return std::make_unique<DestroyFault>(tools, node);
         default: return std::make_unique<WipeFault>(tools, node);

@@ -8,7 +8,7 @@
 
 namespace walrus::harness {
 
-// For kWipe, kWipedFirst and kRecycle.
+// For kWipe, kWipedFirst, kRecycle, kDecommission and kDestroy.
 std::unique_ptr<Fault> make_membership_fault(const FaultPlan& plan, const FaultTools& tools,
                                              std::uint32_t node);
 

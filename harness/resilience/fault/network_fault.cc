@@ -5,8 +5,6 @@
 #include <utility>
 #include <vector>
 
-#include "harness/metrics/paced_clock.h"
-
 namespace walrus::harness {
 namespace {
 
@@ -36,16 +34,27 @@ std::vector<Link> links_of(const FaultPlan& plan, std::uint32_t node, std::uint3
 
 class NetworkFault final : public Fault {
 public:
-    NetworkFault(Network* network, std::vector<Link> links, const LinkState& state)
-        : network_(network), links_(std::move(links)), state_(state) {}
+    NetworkFault(const FaultTools& tools, std::vector<Link> links, const LinkState& state)
+        : network_(tools.network),
+          broken_(tools.broken_links == nullptr ? own_links_ : *tools.broken_links),
+          links_(std::move(links)),
+          state_(state) {}
 
     Result<std::string> inject() override {
         if (network_ == nullptr) return nothing_to_cut();
+        broken_.insert(links_.begin(), links_.end());
         return break_links(*network_, links_, state_);
     }
     Result<std::string> heal() override {
         if (network_ == nullptr) return nothing_to_cut();
-        return mend_links(*network_, links_);
+        // A link that another active fault has broken too must stay broken.
+        std::vector<Link> mended;
+        for (const Link link : links_) {
+            broken_.erase(broken_.find(link));
+            if (!broken_.contains(link)) mended.push_back(link);
+        }
+        if (mended.empty()) return std::string("other faults keep all its links broken");
+        return mend_links(*network_, mended);
     }
 
 private:
@@ -54,19 +63,24 @@ private:
     }
 
     Network* const network_;
+    std::multiset<Link> own_links_;
+    std::multiset<Link>& broken_;
     const std::vector<Link> links_;
     const LinkState state_;
 };
 
 class DelayConnectionFault final : public Fault {
 public:
-    DelayConnectionFault(Network& network, std::uint32_t node, BytePattern pattern)
-        : network_(network), node_(node), pattern_(std::move(pattern)) {}
+    DelayConnectionFault(const FaultTools& tools, std::uint32_t node, BytePattern pattern)
+        : network_(*tools.network),
+          mutex_(tools.mutex),
+          node_(node),
+          pattern_(std::move(pattern)) {}
 
     Result<std::string> inject() override {
         WALRUS_RETURN_IF_ERROR(network_.trap_connection(node_, pattern_));
         const auto is_trapped = [&] { return network_.trapped_bytes(node_) > 0; };
-        if (!machine_clock().poll_until(kTrapTimeoutNs, kTrapPollNs, is_trapped))
+        if (!poll_unlocked(mutex_, kTrapTimeoutNs, kTrapPollNs, is_trapped))
             return Error{Errc::kTimeout, "no client sent matching data to the node within 20 s"};
         return fmt::format("{} bytes of one client connection are held back",
                            network_.trapped_bytes(node_));
@@ -78,6 +92,7 @@ public:
 
 private:
     Network& network_;
+    std::mutex* const mutex_;
     const std::uint32_t node_;
     const BytePattern pattern_;
 };
@@ -87,11 +102,11 @@ private:
 std::unique_ptr<Fault> make_network_fault(const FaultPlan& plan, const FaultTools& tools,
                                           std::uint32_t node) {
     if (plan.kind == FaultKind::kDelayConnection && tools.network != nullptr) {
-        return std::make_unique<DelayConnectionFault>(*tools.network, node, plan.match);
+        return std::make_unique<DelayConnectionFault>(tools, node, plan.match);
     }
     const bool slow = plan.kind == FaultKind::kSlow;
     return std::make_unique<NetworkFault>(
-        tools.network, links_of(plan, node, tools.nodes.count()),
+        tools, links_of(plan, node, tools.nodes.count()),
         LinkState{.cut = !slow, .delay_ns = plan.delay_ns, .bytes_per_s = plan.bytes_per_s});
 }
 

@@ -19,7 +19,8 @@ public:
     NodeFault(const FaultTools& tools, std::uint32_t node) : tools_(tools), node_(node) {}
 
     Result<std::string> heal() override {
-        if (tools_.is_destroyed(node_)) return std::string("the node was destroyed and stays down");
+        if (tools_.is_destroyed(node_))
+            return std::string("the node has left for good and stays down");
         WALRUS_RETURN_IF_ERROR(tools_.nodes.start(node_));
         return fmt::format("started as pid {}", facts().pid);
     }
@@ -62,12 +63,15 @@ public:
         return &*signal_;
     }
     Result<std::string> inject() override {
-        const auto seen = prepare()->await_effect();
-        if (!seen || Signal == SIGSTOP) return seen;
+        ProcessSignal& signal = *prepare();
+        const pid_t pid = this->facts().pid;
+        // Only a graceful shutdown takes long enough for another step to happen during it.
+        const auto seen = unlocked(Signal == SIGTERM ? this->tools_.mutex : nullptr,
+                                   [&] { return signal.await_effect(); });
+        if (!seen || Signal == SIGSTOP || this->facts().pid != pid) return seen;
         const auto status = this->tools_.nodes.collected_status(this->node_);
         if (!status) return seen;
-        return fmt::format("pid {} {}", this->facts().pid,
-                           ProcessExit{.wait_status = *status}.text());
+        return fmt::format("pid {} {}", pid, ProcessExit{.wait_status = *status}.text());
     }
 
 private:

@@ -169,6 +169,21 @@ struct PhaseMark {
     std::uint64_t begin_ns = 0;
 };
 
+// When a fault hit, compared with its schedule.
+struct FaultTiming {
+    std::uint64_t hit_ns = 0;        // When the fault reached the system.  0 in earlier releases.
+    std::uint64_t postponed_ns = 0;  // How long after its `at` it waited for earlier steps.
+    std::uint64_t late_ns = 0;       // How long after it was due and free to begin it began.
+    std::uint64_t max_late_ns = 0;   // The tolerance for `late_ns`.
+    std::string during = {};         // The name of the step that it was meant to hit, or "".
+};
+
+// A time in which a step with a name was in progress.
+struct StepProgress {
+    std::string name = {};
+    TimeSpan span = {};
+};
+
 // A fault, once.  A moment that is 0 never came.
 struct FaultRecord {
     std::uint32_t id = 0;
@@ -179,6 +194,7 @@ struct FaultRecord {
     std::uint64_t healing_ns = 0;        // Just before it was undone.
     std::uint64_t healed_ns = 0;         // The node was seen to be back.
     std::vector<std::string> what = {};  // What was seen, and what went wrong.
+    FaultTiming timing = {};
 };
 
 // The resources of one running broker.
@@ -297,7 +313,8 @@ struct History {
     std::vector<std::string> stalls = {};  // Steps for which the harness waited in vain.
     std::optional<WriteOutage> outage = {};
     std::vector<PhaseMark> phases = {};
-    std::vector<FaultRecord> faults = {};         // By id.
+    std::vector<FaultRecord> faults = {};  // By id.
+    std::vector<StepProgress> steps = {};
     std::vector<PowerCutRecord> power_cuts = {};  // In the order of their times.
     std::optional<CopiesRecord> copies = {};
     std::vector<std::string> crashes = {};  // Servers that ended by themselves, or said so.

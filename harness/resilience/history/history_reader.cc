@@ -31,6 +31,7 @@ public:
         if (op == "accept") return accept(line);
         if (op == "share-progress") return share_progress(line);
         if (op == "fault") return fault(line);
+        if (op == "fault-timing") return fault_timing(line);
         if (op == "sample") return sample(line);
         if (op == "leaders") return leaders(line);
         if (op == "traffic") return traffic(line);
@@ -62,6 +63,10 @@ private:
     std::string run_event(const json& line, const std::string& op) {
         if (op == "final-crash") {
             history_.final_crash = {line.at("kind"), line.at("why"), line.at("at")};
+            return "";
+        }
+        if (op == "step") {
+            history_.steps.push_back({line.at("name"), {line.at("from"), line.at("at")}});
             return "";
         }
         if (op == "host-pause") {
@@ -316,15 +321,16 @@ private:
 
     std::string fault(const json& line) {
         const std::size_t id = line.at("id");
-        if (id > history_.faults.size()) return "is about a fault that never began";
-        if (id == history_.faults.size()) {
-            history_.faults.push_back({.id = line.at("id"),
-                                       .kind = line.at("kind"),
-                                       .node = line.at("node"),
-                                       .what = {}});
-        }
-        FaultRecord& fault = history_.faults[id];
         const auto state = line.at("state").get<std::string>();
+        // A step numbers all its faults at once, so a concurrent step can overtake some of them.
+        constexpr std::size_t kMaxOvertaken = 1'000;
+        if (id > history_.faults.size() + (state == "begun" ? kMaxOvertaken : 0))
+            return "is about a fault that never began";
+        while (id >= history_.faults.size())
+            history_.faults.push_back({.id = static_cast<std::uint32_t>(history_.faults.size())});
+        FaultRecord& fault = history_.faults[id];
+        fault.kind = line.at("kind");
+        fault.node = line.at("node");
         const std::uint64_t at_ns = line.at("at");
         if (state == "begun") fault.begun_ns = at_ns;
         if (state == "witnessed") fault.witnessed_ns = at_ns;
@@ -332,6 +338,17 @@ private:
         if (state == "healed") fault.healed_ns = at_ns;
         if (const auto what = line.value("what", ""); !what.empty()) fault.what.push_back(what);
         note_time(at_ns);
+        return "";
+    }
+
+    std::string fault_timing(const json& line) {
+        const std::size_t id = line.at("id");
+        if (id >= history_.faults.size()) return "is about a fault that never began";
+        history_.faults[id].timing = {.hit_ns = line.at("at"),
+                                      .postponed_ns = line.at("postponed"),
+                                      .late_ns = line.at("late"),
+                                      .max_late_ns = line.at("max_late"),
+                                      .during = line.at("during")};
         return "";
     }
 

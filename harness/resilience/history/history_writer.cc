@@ -178,6 +178,20 @@ void HistoryWriter::fault(const FaultLine& line, std::uint64_t now_ns) {
         true);
 }
 
+void HistoryWriter::fault_timing(std::uint32_t id, const FaultTiming& timing) {
+    add(fmt::format(R"({{"op":"fault-timing","id":{},"at":{},"postponed":{},"late":{},)"
+                    R"("max_late":{},"during":{}}})",
+                    id, timing.hit_ns, timing.postponed_ns, timing.late_ns, timing.max_late_ns,
+                    json_text(timing.during)),
+        false);
+}
+
+void HistoryWriter::step(const StepProgress& step) {
+    add(fmt::format(R"({{"op":"step","name":{},"from":{},"at":{}}})", json_text(step.name),
+                    step.span.begin_ns, step.span.end_ns),
+        false);
+}
+
 void HistoryWriter::sample(const ResourceSample& sample) {
     std::vector<std::string> brokers;
     for (const BrokerSample& broker : sample.brokers) {

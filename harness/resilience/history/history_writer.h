@@ -50,6 +50,8 @@ public:
         std::string_view what = {};
     };
     void fault(const FaultLine& line, std::uint64_t now_ns);
+    void fault_timing(std::uint32_t id, const FaultTiming& timing);
+    void step(const StepProgress& step);
     void power_cut(const PowerCutRecord& cut) { add(encode_power_cut(cut), true); }
     void sample(const ResourceSample& sample);
     void restart(const RestartSample& restart);

@@ -4,7 +4,36 @@
 
 #include <algorithm>
 
+#include "harness/driver/settings.h"
+
 namespace walrus::harness {
+namespace {
+
+// Adds a reason if the fault, which is called `name`, began too late or missed its step.
+void check_moment(const History& history, const FaultTiming& timing, const std::string& name,
+                  std::vector<std::string>& reasons) {
+    if (timing.late_ns > timing.max_late_ns) {
+        reasons.push_back(fmt::format(
+            "{} began {} late, and {} is tolerated; on a busy host, raise "
+            "check.timeout_multiplier",
+            name, format_duration(timing.late_ns), format_duration(timing.max_late_ns)));
+    }
+    if (timing.during.empty()) return;
+    TimeSpan last;
+    for (const StepProgress& step : history.steps) {
+        if (step.name != timing.during || step.span.begin_ns > timing.hit_ns) continue;
+        if (step.span.end_ns > last.end_ns) last = step.span;
+    }
+    // An incomplete history lacks the steps that were in progress at its end.
+    if (last.contains(timing.hit_ns) || !history.complete) return;
+    reasons.push_back(fmt::format(
+        "{} missed the step \"{}\", which took {} and had ended {} before; lower the fault's at, "
+        "or make that step take longer",
+        name, timing.during, format_duration(last.length_ns()),
+        format_duration(timing.hit_ns - last.end_ns)));
+}
+
+}  // namespace
 
 std::vector<std::string> reasons_for_invalidity(const History& history, bool may_refuse) {
     std::vector<std::string> reasons = history.notes;
@@ -17,6 +46,7 @@ std::vector<std::string> reasons_for_invalidity(const History& history, bool may
         const std::string name =
             fmt::format("fault {} ({} of {})", fault.id, fault.kind, fault.node);
         const std::string last = fault.what.empty() ? "" : ": " + fault.what.back();
+        check_moment(history, fault.timing, name, reasons);
         if (fault.witnessed_ns == 0) {
             reasons.push_back(fmt::format("{} was not observed to take effect{}", name, last));
             continue;

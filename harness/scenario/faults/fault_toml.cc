@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <charconv>
 #include <set>
 
@@ -110,6 +111,49 @@ void read_load_burst(TomlTable& table, FaultPlan& plan) {
     }
 }
 
+void read_step_order(TomlTable& table, FaultPlan& plan) {
+    plan.name = table.text("name", "");
+    plan.during = table.text("during", "");
+    if (table.has("during") && plan.during.empty())
+        table.problem("during", "must be the name of another [[fault]]");
+    plan.has_at = table.has("at");
+    if (plan.kind == FaultKind::kDecommission ||
+        (plan.kind == FaultKind::kCommand && !table.has("duration"))) {
+        plan.end = StepEnd::kInjected;
+    } else if (plan.kind == FaultKind::kRecycle || plan.kind == FaultKind::kWipe) {
+        plan.end = StepEnd::kHealed;
+    }
+}
+
+void check_step_names(const std::vector<FaultPlan>& plans, Problems& problems) {
+    const auto named = [&](const std::string& name) -> const FaultPlan* {
+        const auto found = std::ranges::find(plans, name, &FaultPlan::name);
+        return name.empty() || found == plans.end() ? nullptr : &*found;
+    };
+    for (const FaultPlan& plan : plans) {
+        if (!plan.name.empty() && named(plan.name) != &plan) {
+            problems.add(plan.line,
+                         fmt::format("[[fault]]: name: the fault on line {} is already called "
+                                     "\"{}\"; choose another name",
+                                     named(plan.name)->line, plan.name));
+        }
+        const FaultPlan* outer = named(plan.during);
+        if (!plan.during.empty() && outer == nullptr) {
+            problems.add(plan.line, fmt::format("[[fault]]: during: no fault is called \"{0}\"; "
+                                                "set name = \"{0}\" in another [[fault]]",
+                                                plan.during));
+        }
+        for (std::size_t depth = 0; outer != nullptr && depth < plans.size(); ++depth)
+            outer = named(outer->during);
+        if (outer != nullptr) {
+            problems.add(plan.line,
+                         fmt::format("[[fault]]: during: \"{}\" never begins, because the faults "
+                                     "name each other in a cycle; remove one during",
+                                     plan.during));
+        }
+    }
+}
+
 void read_operator(const toml::table* node, OperatorPlan& plan, Problems& problems) {
     if (node == nullptr) return;
     TomlTable table(*node, "[operator]", problems);
@@ -148,6 +192,12 @@ Status check_fault_against(const FaultPlan& plan, const SystemSpec& system) {
                                  fault_name(plan.kind), plan.line)};
     }
     if (is_external) return {};
+    if (plan.kind == FaultKind::kDecommission && system.driver != "walrusd") {
+        return Error{Errc::kInvalidArgument,
+                     fmt::format("the decommission on line {} needs the driver walrusd; for "
+                                 "another system, run its own tool with kind = \"command\"",
+                                 plan.line)};
+    }
     for (const std::string& name : plan.nodes) {
         if (node_index(name).value_or(UINT32_MAX) < nodes_of(system)) continue;
         return Error{Errc::kInvalidArgument,

@@ -102,5 +102,13 @@ TEST(FaultToml, ARunningClusterTakesOnlyFaultsThatNeedNoBroker) {
     EXPECT_TRUE(check_fault_against({.kind = FaultKind::kLoadBurst}, system));
 }
 
+TEST(FaultToml, DuringMustNameOneOtherStep) {
+    const std::string named = "kind = 'kill'\nname = 'a'\n";
+    EXPECT_EQ(fault_problem("kind = 'kill'\nduring = 'a'\n[[fault]]\n" + named), "");
+    EXPECT_THAT(fault_problem(named + "during = 'b'"), HasSubstr("no fault is called \"b\""));
+    EXPECT_THAT(fault_problem(named + "during = 'a'"), HasSubstr("cycle"));
+    EXPECT_THAT(fault_problem(named + "[[fault]]\n" + named), HasSubstr("already called"));
+}
+
 }  // namespace
 }  // namespace walrus::harness

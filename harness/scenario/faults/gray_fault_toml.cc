@@ -54,7 +54,8 @@ void read_object_store_fault(TomlTable& table, bool has_object_store, FaultPlan&
         table.problem("kind", "slow-object-store needs delay or bytes_per_s");
 }
 
-// Returns the highest number of nodes that one injection of the plan can hit.
+}  // namespace
+
 std::uint32_t max_targets(const FaultPlan& plan, std::uint32_t nodes, std::uint32_t replicas) {
     std::uint32_t count = 1;
     if (plan.target == Role::kAll) count = nodes;
@@ -62,8 +63,6 @@ std::uint32_t max_targets(const FaultPlan& plan, std::uint32_t nodes, std::uint3
     if (!plan.nodes.empty()) count = static_cast<std::uint32_t>(plan.nodes.size());
     return plan.most == 0 ? count : std::min(count, plan.most);
 }
-
-}  // namespace
 
 void read_disk_count(TomlTable& table, ResilienceScenario& scenario) {
     scenario.disks = static_cast<std::uint32_t>(table.count("disks", 1, 1, kMaxDisksPerNode));
