@@ -230,10 +230,10 @@ class UsersCluster(HarnessCase):
         self.address = f', address = "127.0.0.1:{server.stdout.readline().strip()}"'
         self.driver()
 
-    def fault(self, inject, duration):
+    def fault(self, inject, duration, verify="test -e broken-{node}"):
         return self.scenario(f'[[fault]]\nkind = "command"\ntarget = ["a b;c"]\nduration = '
-                             f'"{duration}"\ninject = "{inject}"\nheal = "touch healed-{{node}}"\n',
-                             self.address)
+                             f'"{duration}"\ninject = "{inject}"\nheal = "touch healed-{{node}}"\n'
+                             + (f'verify = "{verify}"\n' if verify else ""), self.address)
 
     def test_the_commands_get_the_node_as_one_argument_and_the_topics_are_deleted(self):
         self.expect(0, "command of a b;c", "run", self.fault("touch broken-{node}", "300ms"))
@@ -244,6 +244,11 @@ class UsersCluster(HarnessCase):
     def test_a_fault_that_fails_to_inject_proves_nothing_and_is_healed(self):
         self.expect(11, "false exited with code 1", "run", self.fault("false", "0s"))
         self.assertTrue((self.work / "healed-a b;c").exists())
+
+    def test_a_command_that_changes_nothing_proves_nothing(self):
+        self.expect(11, "verify failed after inject", "run", self.fault("pwd", "100ms"))
+        self.expect(11, "verify succeeded before", "run", self.fault("pwd", "100ms", "pwd"))
+        self.expect(11, "had no visible effect", "run", self.fault("pwd", "100ms", None))
 
     def test_an_interrupted_run_heals_its_fault(self):
         os.mkfifo(self.work / "injected")

@@ -44,7 +44,7 @@ load = { rate_per_s = 100 }
 phases = { steady = "500ms", fault = "0s", healed = "500ms" }
 check = { timeout_multiplier = 4 }
 fault = [{ kind = "kill", target = "follower", most = 1, lasts = true, duration = "8s" },
-         { kind = "command", target = "follower", inject = "true", heal = "true" }]
+         { kind = "command", target = "follower", inject = "true", heal = "true", setup = true }]
 system = [{ name = "mine", driver = "command", settings = { file = "mine.toml", nodes = 3 } }]
 """
 BENCHMARK = """name = "s"

@@ -233,12 +233,19 @@ std::unique_ptr<Fault> FaultRunner::make(const FaultPlan& plan, const Target& ta
                              {"data", std::filesystem::absolute(facts.data, error)},
                              {"pid", fmt::format("{}", facts.pid)}});
     }
+    const bool was_alone = std::ranges::count_if(injections_, [](const Injection& injection) {
+                               return injection.stage != Injection::Stage::kLasting;
+                           }) == 1;
     return make_command_fault(
         plan, {.placeholders = std::move(placeholders),
                .working_directory = std::filesystem::path(request.scenario.path).parent_path(),
                .state_directory = request.directory,
                .id = id,
-               .mutex = &mutex_});
+               .mutex = &mutex_,
+               .nodes = parts_.system.nodes(),
+               .is_alone = [this, was_alone, begun = begun_count_] {
+                   return was_alone && begun_count_ == begun;
+               }});
 }
 
 void FaultRunner::start_together(Repetition& step, Injection& injection) {
@@ -352,6 +359,8 @@ void FaultRunner::check_effect(Injection& injection) {
     std::vector<ActiveFault>& active = injection.faults;
     std::vector<std::string> reasons;
     for (ActiveFault& each : active) {
+        if (const auto doubt = each.injection_error.empty() ? each.fault->doubt() : std::nullopt)
+            record(plan, each, doubt->invalidates ? "unseen" : "unproved", doubt->what);
         const Status effect = each.fault->check_effect();
         if (effect) continue;
         reasons.push_back(fmt::format("fault {} ({} of {}) had no effect: {}", each.id,
@@ -366,6 +375,7 @@ void FaultRunner::inject(Repetition& step, std::span<const Target> targets) {
     if (plan.await_may_stop && (!await_may_stop(targets) || must_stop())) return;
     if (has_conflict(plan, targets)) return;
     Injection& injection = injections_.emplace_back(Injection{.plan = plan});
+    ++begun_count_;
     for (const Target& target : targets) {
         const std::uint32_t id = next_id_++;
         injection.faults.push_back({.id = id, .target = target, .fault = make(plan, target, id)});

@@ -110,7 +110,7 @@ private:
     // Returns true, and invalidates the run, if the fault cannot be combined with an active one.
     bool has_conflict(const FaultPlan& plan, std::span<const Target> targets);
     // Invalidates the run if none of the targets ran into the fault.  One is enough, because a node
-    // that is held up leaves the other targets idle.
+    // that is held up leaves the other targets idle.  It also records each fault's doubt.
     void check_effect(Injection& injection);
     // Injects the fault into all targets, and heals them together unless the fault lasts.
     void inject(Repetition& step, std::span<const Target> targets);
@@ -136,6 +136,7 @@ private:
     bool has_stalled_ = false;
     std::uint32_t next_id_ = 0;
     std::list<Injection> injections_;  // In the order in which they began.
+    std::uint64_t begun_count_ = 0;    // The number of injections that have begun.
     std::uint64_t undone_count_ = 0;   // The number of injections that have been undone.
     std::uint64_t healed_ns_ = 0;
 };

@@ -47,6 +47,9 @@ ProofJudgement judge(const History& history, const ResilienceCheck& check);
 // describe the power cuts, and does the bundle keep the disk states.
 bool explains_power_cuts(const History& history, const ProofJudgement& judgement);
 
+// Returns a sentence for each fault that counts although nothing shows its effect.
+std::vector<std::string> unproved_effects(const History& history);
+
 // The same as JSON; the same judgement gives the same document.
 nlohmann::json judgement_json(const History& history, const ProofJudgement& judgement);
 // For a terminal; several lines.

@@ -11,6 +11,7 @@
 #include "harness/resilience/ending/checked_promises.h"
 #include "harness/resilience/history/loss_explanation.h"
 #include "harness/resilience/history/operation_checker.h"
+#include "harness/resilience/history/validity.h"
 #include "harness/resilience/judgement.h"
 
 namespace walrus::harness {
@@ -270,6 +271,7 @@ json judgement_json(const History& history, const ProofJudgement& judgement) {
                           {"healing_ns", fault.healing_ns},
                           {"healed_ns", fault.healed_ns},
                           {"what", fault.what}});
+        if (is_unproved(history, fault)) faults.back()["not_proved"] = fault.doubt;
         if (fault.timing.hit_ns == 0) continue;
         faults.back().update({{"during", fault.timing.during},
                               {"postponed_ns", fault.timing.postponed_ns},
@@ -305,6 +307,16 @@ json judgement_json(const History& history, const ProofJudgement& judgement) {
     return document;
 }
 
+std::vector<std::string> unproved_effects(const History& history) {
+    std::vector<std::string> sentences;
+    for (const FaultRecord& fault : history.faults) {
+        if (fault.needs_evidence || !is_unproved(history, fault)) continue;
+        sentences.push_back(fmt::format("not proved: an effect of fault {} ({} of {}): {}",
+                                        fault.id, fault.kind, fault.node, fault.doubt));
+    }
+    return sentences;
+}
+
 std::string judgement_text(const History& history, const ProofJudgement& judgement) {
     const HistoryVerdict& verdict = judgement.verdict;
     std::string text = fmt::format("{} / {}: {}\n", history.header.scenario, history.header.system,
@@ -329,6 +341,7 @@ std::string judgement_text(const History& history, const ProofJudgement& judgeme
     text += missing_offsets_text(history, verdict) + refusal_text(history, judgement);
     if (verdict.found().empty()) text += "  anomalies: none\n";
     text += promises_text(history, verdict);
+    for (const std::string& sentence : unproved_effects(history)) text += "  " + sentence + "\n";
     if (explains_power_cuts(history, judgement)) text += power_cut_text(history, verdict);
     if (history.header.lacks_node_reads) {
         text +=

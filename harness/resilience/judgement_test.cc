@@ -281,5 +281,25 @@ TEST(Judgement, AFaultThatMissedItsMomentProvesNothing) {
     EXPECT_EQ(judge(history, {}).outcome, ProofOutcome::kInvalid);
 }
 
+TEST(Judgement, ACommandWithoutEvidenceCountsOnlyIfTheClientsNoticedIt) {
+    HandWritten written(1, 0);
+    written.ok(0).begun().witnessed().ok(1).healing().healed().ok(2);
+    History history = written.final_read({{0, 0, 0, 3}}).done();
+    history.faults[0].doubt = "nothing changed";
+    EXPECT_THAT(judgement_text(history, judge(history, {})), HasSubstr("not proved: an effect"));
+    EXPECT_EQ(judge(history, {}).outcome, ProofOutcome::kPassed);
+    history.faults[0].needs_evidence = true;
+    EXPECT_THAT(judge(history, {}).reasons, ElementsAre(HasSubstr("had no visible effect")));
+    history.appends[1].done_ns += 400'000'000;
+    EXPECT_EQ(judge(history, {}).outcome, ProofOutcome::kPassed);
+    history.busy = {"a compiler ran"};
+    EXPECT_EQ(judge(history, {}).outcome, ProofOutcome::kInvalid);
+    history.busy.clear();
+    history.faults.push_back(history.faults[0]);
+    history.faults[1].id = 1;
+    history.faults[1].doubt.clear();
+    EXPECT_EQ(judge(history, {}).outcome, ProofOutcome::kInvalid) << "fault 1 explains the delay";
+}
+
 }  // namespace
 }  // namespace walrus::harness

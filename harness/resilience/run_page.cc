@@ -288,6 +288,8 @@ std::string system_details(const ProofRun& run) {
         html += problem_line(severity, fmt::format("The file result.json has {} more.",
                                                    reasons.size() - kMaxShownReasons));
     }
+    for (const std::string& sentence : unproved_effects(run.history))
+        html += problem_line(Severity::kUnproven, sentence);
     html += captioned("Maximum append latency",
                       "Measured from the scheduled send time, including errors and timeouts.",
                       append_latency_chart(run));

@@ -53,8 +53,9 @@ std::uint64_t worker_timeout_ms(const ResilienceScenario& scenario, const System
     for (const DueFault& due : due_faults(scenario)) {
         const FaultPlan& plan = *due.plan;
         const std::uint64_t targets = std::max<std::uint64_t>(nodes, plan.nodes.size());
-        std::uint64_t step_ns = 2 * targets * plan.command_timeout_ns +
-                                (plan.in_turn ? targets : 1) * (plan.duration_ns + plan.settle_ns);
+        std::uint64_t step_ns =
+            (plan.verify_command.empty() ? 2 : 4) * targets * plan.command_timeout_ns +
+            (plan.in_turn ? targets : 1) * (plan.duration_ns + plan.settle_ns);
         if (plan.after_acks > 0) step_ns += write_timeout_ns(scenario.check);
         if (plan.during.empty()) last_due_ns = std::max(last_due_ns, due.at_ns);
         if (!plan.during.empty()) step_ns += due.at_ns;

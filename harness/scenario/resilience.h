@@ -136,6 +136,8 @@ struct FaultPlan {
     std::optional<std::uint32_t> peer_node = {};
     std::string inject_command = {};
     std::string heal_command = {};
+    std::string verify_command = {};  // It succeeds only while the command's fault is in effect.
+    bool is_setup = false;            // The command only prepares other steps.
     std::uint64_t command_timeout_ns = 0;
     std::uint64_t load_factor = 4;    // For kLoadBurst.
     std::optional<Role> except = {};  // Nodes with this role are removed from the targets.

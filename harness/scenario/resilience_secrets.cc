@@ -14,7 +14,8 @@ namespace {
 
 // Returns the masked value if `node`, whose dotted name is `name`, is a setting with a secret.
 std::optional<std::string> masked_setting(const toml::node& node, const std::string& name) {
-    const bool is_command = name == ".fault.inject" || name == ".fault.heal";
+    const bool is_command =
+        name == ".fault.inject" || name == ".fault.heal" || name == ".fault.verify";
     const bool is_setting = name.find(".settings.") != std::string::npos;
     if (!node.is_value() || !(is_setting || is_command)) return std::nullopt;
     if (is_secret(name)) return std::string(kMaskedSecret);

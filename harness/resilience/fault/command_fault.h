@@ -14,8 +14,11 @@ struct CommandFaultContext {
     std::string working_directory;
     // While the fault is not healed, a file in this directory records its heal command.
     std::string state_directory;
-    std::uint32_t id = 0;         // Unique within the run.
-    std::mutex* mutex = nullptr;  // As in FaultTools.
+    std::uint32_t id = 0;          // Unique within the run.
+    std::mutex* mutex = nullptr;   // As in FaultTools.
+    const Nodes* nodes = nullptr;  // Null for a cluster that the harness did not start.
+    // Returns true if no other step has acted since the fault was created.
+    std::function<bool()> is_alone = [] { return true; };
 };
 
 std::unique_ptr<Fault> make_command_fault(const FaultPlan& plan, CommandFaultContext context);

@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "harness/driver/file_descriptor.h"
 #include "harness/metrics/paced_clock.h"
 #include "harness/resilience/fault/clock_fault.h"
 #include "harness/resilience/fault/disk_fault.h"
@@ -92,12 +93,25 @@ class DiskFullFault final : public NodeFault {
 public:
     using NodeFault::NodeFault;
     Result<std::string> inject() override {
+        log_start_ = read_whole_file(facts().log).value_or("").size();
         // The faulty disk would keep the removed filler for a power cut, and so stay full.
         auto ballast = Ballast::fill(
             tools_.disk == nullptr ? facts().data : tools_.disk->backing_path(facts().data));
         if (!ballast) return std::move(ballast).error();
         ballast_.emplace(std::move(*ballast));
         return ballast_->what();
+    }
+    std::optional<EffectDoubt> doubt() override {
+        const std::string log = read_whole_file(facts().log).value_or("");
+        const auto is_logged = [&](const char* text) {
+            return log.find(text, log_start_) != std::string::npos;
+        };
+        // Go spells the text of ENOSPC in lower case.
+        if (has_ended(facts().pid) || is_logged("o space left") || is_logged("ENOSPC"))
+            return std::nullopt;
+        return EffectDoubt{
+            "the disk was full, but the node neither exited nor logged that, so it may have needed "
+            "no new space; raise duration or the load"};
     }
     Result<std::string> heal() override {
         const auto released = ballast_ ? ballast_->release() : std::string("nothing to release");
@@ -108,6 +122,7 @@ public:
 
 private:
     std::optional<Ballast> ballast_;
+    std::size_t log_start_ = 0;
 };
 
 }  // namespace

@@ -73,6 +73,13 @@ struct FaultTools {
 // Fails with kUnsupported, and says what is missing, if this host cannot inject the fault.
 Status check_host_can_inject(FaultKind kind);
 
+// What the harness could not establish about a fault's effect.  It is void if clients noticed it.
+struct EffectDoubt {
+    std::string what;
+    bool invalidates =
+        false;  // Otherwise the fault itself was proved or excused, and the run counts.
+};
+
 // Used by one thread at a time.  heal() and then await_healed() are called once each,
 // after inject(), whether that succeeded or not.  They are two so that several nodes, which may
 // need each other, can be brought back together.
@@ -91,6 +98,9 @@ public:
     // Fails if the node never ran into the fault.  It is called just before heal(), for the faults
     // whose effect inject() cannot wait for.
     virtual Status check_effect() { return {}; }
+    // Returns a doubt if nothing shows that the system ran into the fault.  It is called just
+    // before heal(), if inject() has succeeded.
+    virtual std::optional<EffectDoubt> doubt() { return std::nullopt; }
     // Returns the time at which a successful or failed operation ended, if inject() has waited for
     // one, and otherwise 0.  inject() can return later, because it must get the mutex back.
     virtual std::uint64_t operation_end_ns() const { return 0; }

@@ -34,8 +34,10 @@ std::vector<Link> links_of(const FaultPlan& plan, std::uint32_t node, std::uint3
 
 class NetworkFault final : public Fault {
 public:
-    NetworkFault(const FaultTools& tools, std::vector<Link> links, const LinkState& state)
-        : network_(tools.network),
+    NetworkFault(const FaultTools& tools, FaultKind kind, std::vector<Link> links,
+                 const LinkState& state)
+        : kind_(kind),
+          network_(tools.network),
           broken_(tools.broken_links == nullptr ? own_links_ : *tools.broken_links),
           links_(std::move(links)),
           state_(state) {}
@@ -43,7 +45,19 @@ public:
     Result<std::string> inject() override {
         if (network_ == nullptr) return nothing_to_cut();
         broken_.insert(links_.begin(), links_.end());
+        if (state_.cut) dropped_before_ = network_->dropped(links_).value_or(0);
         return break_links(*network_, links_, state_);
+    }
+    Status check_effect() override {
+        if (may_be_idle() || has_stopped_traffic()) return {};
+        return Error{
+            Errc::kNotFound,
+            "the system sent nothing over the links that were cut; raise duration, and "
+            "check that the nodes reach each other at the addresses that the harness gives"};
+    }
+    std::optional<EffectDoubt> doubt() override {
+        if (!may_be_idle() || has_stopped_traffic()) return std::nullopt;
+        return EffectDoubt{"the links were cut, but nothing was sent over them; target the leader"};
     }
     Result<std::string> heal() override {
         if (network_ == nullptr) return nothing_to_cut();
@@ -62,11 +76,24 @@ private:
         return {Errc::kUnsupported, "the run has no private network: set network = \"auto\""};
     }
 
+    // Returns true if a healthy cluster may not use the links, as between clients and a follower.
+    bool may_be_idle() const {
+        return kind_ == FaultKind::kCutClients || kind_ == FaultKind::kRing;
+    }
+    // Returns false if the cut has stopped nothing except the harness's probe of each link.
+    bool has_stopped_traffic() const {
+        if (network_ == nullptr || !state_.cut) return true;
+        const auto dropped = network_->dropped(links_);
+        return !dropped || *dropped > dropped_before_ + links_.size();
+    }
+
+    const FaultKind kind_;
     Network* const network_;
     std::multiset<Link> own_links_;
     std::multiset<Link>& broken_;
     const std::vector<Link> links_;
     const LinkState state_;
+    std::uint64_t dropped_before_ = 0;
 };
 
 class DelayConnectionFault final : public Fault {
@@ -106,7 +133,7 @@ std::unique_ptr<Fault> make_network_fault(const FaultPlan& plan, const FaultTool
     }
     const bool slow = plan.kind == FaultKind::kSlow;
     return std::make_unique<NetworkFault>(
-        tools, links_of(plan, node, tools.nodes.count()),
+        tools, plan.kind, links_of(plan, node, tools.nodes.count()),
         LinkState{.cut = !slow, .delay_ns = plan.delay_ns, .bytes_per_s = plan.bytes_per_s});
 }
 

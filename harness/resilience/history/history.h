@@ -195,6 +195,8 @@ struct FaultRecord {
     std::uint64_t healed_ns = 0;         // The node was seen to be back.
     std::vector<std::string> what = {};  // What was seen, and what went wrong.
     FaultTiming timing = {};
+    std::string doubt = {};       // Why the harness could not prove the fault's effect, or "".
+    bool needs_evidence = false;  // The fault counts only if the clients noticed it.
 };
 
 // The resources of one running broker.

@@ -336,7 +336,13 @@ private:
         if (state == "witnessed") fault.witnessed_ns = at_ns;
         if (state == "healing") fault.healing_ns = at_ns;
         if (state == "healed") fault.healed_ns = at_ns;
-        if (const auto what = line.value("what", ""); !what.empty()) fault.what.push_back(what);
+        const std::string what = line.value("what", "");
+        if (state == "unproved" || state == "unseen") {
+            fault.doubt = what;
+            fault.needs_evidence = state == "unseen";
+        } else if (!what.empty()) {
+            fault.what.push_back(what);
+        }
         note_time(at_ns);
         return "";
     }

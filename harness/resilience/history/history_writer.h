@@ -41,7 +41,8 @@ public:
     void traffic(const TrafficSample& sample);
     void host_pause(TimeSpan time);
     void phase(std::string_view name, std::uint64_t now_ns);
-    // `state`: "begun", "witnessed", "healing", "undone", "healed" or "failed".
+    // `state`: "begun", "witnessed", "healing", "undone", "healed" or "failed".  The states
+    // "unproved" and "unseen" give FaultRecord::doubt, and the second sets `needs_evidence`.
     struct FaultLine {
         std::uint32_t id = 0;
         std::string_view kind = {};

@@ -33,7 +33,49 @@ void check_moment(const History& history, const FaultTiming& timing, const std::
         format_duration(timing.hit_ns - last.end_ns)));
 }
 
+TimeSpan span_of(const History& history, const FaultRecord& fault) {
+    return {fault.begun_ns, fault.healed_ns == 0 ? history.end_ns : fault.healed_ns};
+}
+
+// Returns the latency from which an append counts as disturbed.
+std::uint64_t unusual_latency_ns(const History& history) {
+    constexpr std::uint64_t kQuietHostNs = 250'000'000;
+    constexpr std::uint64_t kBusyHostNs = 1'000'000'000;
+    const auto steady = std::ranges::find(history.phases, "steady", &PhaseMark::name);
+    const TimeSpan before_faults{steady == history.phases.end() ? 0 : steady->begin_ns,
+                                 history.faults.front().begun_ns};
+    std::uint64_t limit_ns = history.busy.empty() ? kQuietHostNs : kBusyHostNs;
+    for (const AppendOp& append : history.appends) {
+        if (before_faults.contains(append.sent_ns) && before_faults.contains(append.done_ns))
+            limit_ns = std::max(limit_ns, 3 * (append.done_ns - append.sent_ns));
+    }
+    return limit_ns;
+}
+
+// Returns true if an append failed or was unusually slow while no proved fault can explain that.
+bool was_noticed_by_clients(const History& history, const FaultRecord& fault) {
+    const TimeSpan span = span_of(history, fault);
+    std::vector<TimeSpan> proved;
+    for (const FaultRecord& other : history.faults) {
+        if (other.doubt.empty()) proved.push_back(span_of(history, other));
+    }
+    const std::uint64_t unusual_ns = unusual_latency_ns(history);
+    return std::ranges::any_of(history.appends, [&](const AppendOp& append) {
+        if (!span.contains(append.sent_ns)) return false;
+        const TimeSpan wait{append.sent_ns, append.done_ns == 0 ? history.end_ns : append.done_ns};
+        const bool has_failed = append.outcome != Outcome::kAcknowledged && !append.is_aborted();
+        return (has_failed || wait.length_ns() >= unusual_ns) &&
+               std::ranges::none_of(proved, [&](const TimeSpan& other) {
+                   return other.begin_ns <= wait.end_ns && other.end_ns >= wait.begin_ns;
+               });
+    });
+}
+
 }  // namespace
+
+bool is_unproved(const History& history, const FaultRecord& fault) {
+    return !fault.doubt.empty() && !was_noticed_by_clients(history, fault);
+}
 
 std::vector<std::string> reasons_for_invalidity(const History& history, bool may_refuse) {
     std::vector<std::string> reasons = history.notes;
@@ -51,6 +93,8 @@ std::vector<std::string> reasons_for_invalidity(const History& history, bool may
             reasons.push_back(fmt::format("{} was not observed to take effect{}", name, last));
             continue;
         }
+        if (fault.needs_evidence && is_unproved(history, fault))
+            reasons.push_back(fmt::format("{} had no visible effect: {}", name, fault.doubt));
         if (fault.healed_ns == 0 && !may_refuse) {
             reasons.push_back(fmt::format("{} was not healed{}", name, last));
         }

@@ -14,4 +14,7 @@ namespace walrus::harness {
 // none of them.
 std::vector<std::string> reasons_for_invalidity(const History& history, bool may_refuse = false);
 
+// Returns true if neither the harness nor the clients' appends show that the fault had an effect.
+bool is_unproved(const History& history, const FaultRecord& fault);
+
 }  // namespace walrus::harness

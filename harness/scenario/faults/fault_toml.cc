@@ -100,6 +100,10 @@ void read_command_fault(TomlTable& table, FaultPlan& plan) {
     if (plan.kind != FaultKind::kCommand) return;
     plan.inject_command = table.required_text("inject");
     plan.heal_command = table.required_text("heal");
+    plan.verify_command = table.text("verify", "");
+    plan.is_setup = table.flag("setup", false);
+    if (plan.is_setup && table.has("verify"))
+        table.problem("verify", "cannot be combined with setup = true, which checks no effect");
     plan.command_timeout_ns = table.duration_ns("timeout", 60'000'000'000);
 }
 
@@ -176,6 +180,10 @@ Status check_fault_against(const FaultPlan& plan, const SystemSpec& system) {
         WALRUS_RETURN_IF_ERROR(
             check_fault_command(plan, "inject", plan.inject_command, is_external));
         WALRUS_RETURN_IF_ERROR(check_fault_command(plan, "heal", plan.heal_command, is_external));
+        if (!plan.verify_command.empty()) {
+            WALRUS_RETURN_IF_ERROR(
+                check_fault_command(plan, "verify", plan.verify_command, is_external));
+        }
         if (is_external && plan.has_target && (plan.nodes.empty() || plan.except)) {
             return Error{
                 Errc::kInvalidArgument,
