@@ -301,5 +301,11 @@ TEST(Judgement, ACommandWithoutEvidenceCountsOnlyIfTheClientsNoticedIt) {
     EXPECT_EQ(judge(history, {}).outcome, ProofOutcome::kInvalid) << "fault 1 explains the delay";
 }
 
+TEST(Judgement, AnOperatorWhoseRequestsAllFailedProvesNothing) {
+    History history = killed().done();
+    history.operations.emplace_back().outcome = OperationOutcome::kRejected;
+    EXPECT_THAT(judge(history, {}).reasons, Contains(HasSubstr("accepted no request")));
+}
+
 }  // namespace
 }  // namespace walrus::harness

@@ -106,6 +106,14 @@ std::vector<std::string> reasons_for_invalidity(const History& history, bool may
         });
         if (!worked) reasons.push_back(name + ": no append was attempted during the fault");
     }
+    if (history.header.rules >= 5 && !history.operations.empty() &&
+        std::ranges::count(history.operations, OperationOutcome::kAccepted, &Operation::outcome) ==
+            0) {
+        reasons.emplace_back(
+            "the brokers accepted no request of [operator], so no admin operation was tested; "
+            "check "
+            "the client's permissions, or run for longer");
+    }
     const bool began = std::ranges::any_of(history.appends, [&](const AppendOp& append) {
         return append.outcome == Outcome::kAcknowledged && append.done_ns < first_fault_ns;
     });
