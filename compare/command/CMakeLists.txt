@@ -2,9 +2,10 @@ walrus_room(compare_command
   HEADERS command_driver.h
   SOURCES client_process.cc command_driver.cc command_options.cc command_system.cc launch_plan.cc
           program_client.cc native/native_clients.cc library_link.cc queue_log.cc
+          command_starter.cc
   DEPS         walrus::base walrus::harness_driver walrus::harness_launch
   PRIVATE_DEPS fmt::fmt nlohmann_json::nlohmann_json walrus::harness_metrics walrus::protocol
-  TESTS        client_timings_test.cc launch_plan_test.cc
+  TESTS        client_timings_test.cc launch_plan_test.cc command_starter_test.cc
   TEST_DEPS    fmt::fmt
 )
 

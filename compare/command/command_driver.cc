@@ -4,6 +4,7 @@
 
 #include <cstring>
 
+#include "compare/command/command_starter.h"
 #include "compare/command/command_system.h"
 #include "compare/command/native/native_clients.h"
 #include "harness/driver/command_template.h"
@@ -60,6 +61,14 @@ public:
             WALRUS_RETURN_IF_ERROR(check_version(*options, version(settings)));
         }
         return offered;
+    }
+
+    Status check_changes(const harness::Settings& settings,
+                         const harness::Settings& changes) const override {
+        const auto changed = changed_node_settings(settings, changes);
+        if (!changed) return changed.error();
+        WALRUS_RETURN_IF_ERROR(capabilities(*changed));
+        return {};
     }
 
     std::string version(const harness::Settings& settings) const override {

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "compare/command/command_starter.h"
 #include "compare/command/native/native_clients.h"
 #include "compare/command/program_client.h"
 #include "harness/driver/external_cluster.h"
@@ -177,7 +178,10 @@ private:
 
     std::uint32_t count() const override { return options_.node_count(); }
     harness::NodeFacts facts(std::uint32_t node) const override { return group_->facts(node); }
-    Status start(std::uint32_t node) override { return group_->restart(node); }
+    Status start(std::uint32_t node) override { return request_.starter->restart(node); }
+    Status change_settings(std::uint32_t node, const harness::Settings& changes) override {
+        return request_.starter->change_settings(node, changes);
+    }
     std::optional<int> collected_status(std::uint32_t node) override {
         return group_->wait_status(node);
     }
@@ -298,6 +302,7 @@ Result<std::unique_ptr<harness::System>> open_command_system(CommandOptions opti
     if (library != nullptr) plan->nodes.front().streams = library->node_streams();
     WALRUS_RETURN_IF_ERROR(start_nodes(*plan, options.start_timeout_ms, *group));
     if (plan->nodes.empty()) group.reset();
+    if (group != nullptr) request.starter = make_command_starter(request, *plan, path, *group);
     if (options.uses_kafka_client()) {
         if (kafka == nullptr) return Error{Errc::kUnsupported, "this build has no Kafka client"};
         request.settings = options.kafka_settings;

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include <map>
 #include <optional>
 #include <set>
 
@@ -49,8 +48,10 @@ Result<std::string> disk_directory(const NodeLaunch& node, std::string_view numb
 class Planner {
 public:
     Planner(const CommandOptions& options, const harness::OpenRequest& request,
-            const PortSource& next_port)
-        : options_(options), request_(request), next_port_(next_port) {}
+            const PortSource& next_port, NamedPorts known_ports)
+        : options_(options), request_(request), next_port_(next_port) {
+        plan_.ports = std::move(known_ports);
+    }
 
     Result<LaunchPlan> run() {
         plan_.addresses = options_.addresses;
@@ -93,8 +94,8 @@ private:
         for (std::uint32_t i = 0; i < options_.node_count(); ++i) {
             WALRUS_RETURN_IF_ERROR(plan_node(i));
         }
-        for (const auto& [key, number] : ports_) {
-            if (listening_.contains(key.second)) continue;
+        for (const auto& [key, number] : plan_.ports) {
+            if (listening_.contains(key.second) || !mentioned_.contains(key.second)) continue;
             return Error{Errc::kInvalidArgument,
                          fmt::format("no node is told to listen on {{port.{}}}; use that "
                                      "placeholder in the setting start, config or env",
@@ -212,15 +213,16 @@ private:
 
     // Returns a named port of a node, and picks it when it is first mentioned.
     Result<std::uint16_t> port(std::uint32_t node, const std::string& name, bool advertised) {
-        auto found = ports_.find({node, name});
-        if (found == ports_.end()) {
+        mentioned_.insert(name);
+        auto found = plan_.ports.find({node, name});
+        if (found == plan_.ports.end()) {
             if (are_ports_final_ && !listening_.contains(name)) {
                 return Error{Errc::kInvalidArgument,
                              fmt::format("no node listens on {{port.{}}}", name)};
             }
             auto picked = next_port_();
             if (!picked) return picked;
-            found = ports_.emplace(std::pair(node, name), *picked).first;
+            found = plan_.ports.emplace(std::pair(node, name), *picked).first;
         }
         const auto& through_proxy = plan_.nodes[node].place.door;
         return advertised && through_proxy ? through_proxy(found->second) : found->second;
@@ -230,8 +232,8 @@ private:
     const harness::OpenRequest& request_;
     const PortSource& next_port_;
     LaunchPlan plan_;
-    std::map<std::pair<std::uint32_t, std::string>, std::uint16_t> ports_;
     std::set<std::string> listening_;  // The names of the ports that some node is told to use.
+    std::set<std::string> mentioned_;  // The names of the ports that the settings use.
     bool are_ports_final_ = false;
 };
 
@@ -239,13 +241,13 @@ private:
 
 Result<LaunchPlan> make_launch_plan(const CommandOptions& options,
                                     const harness::OpenRequest& request,
-                                    const PortSource& next_port) {
+                                    const PortSource& next_port, NamedPorts known_ports) {
     if (!options.durabilities.contains(request.durability)) {
         return Error{Errc::kInvalidArgument,
                      fmt::format("the driver has no setting durability.{}",
                                  harness::durability_name(request.durability))};
     }
-    return Planner(options, request, next_port).run();
+    return Planner(options, request, next_port, std::move(known_ports)).run();
 }
 
 }  // namespace walrus::compare

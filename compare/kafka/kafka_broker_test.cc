@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <filesystem>
+#include <future>
 #include <string>
 #include <vector>
 
@@ -216,6 +217,46 @@ TEST_P(RealClusterTest, WhoLostItsDiskComesBackAsAnotherMemberWithAllCopies) {
     ASSERT_TRUE(found) << found.error().message;
     EXPECT_GE(found->compared, 2u);  // Of each segment, the new member's copy too.
     EXPECT_TRUE(found->differences.empty());
+}
+
+TEST_P(RealServerTest, OnlyTheSettingsOfABrokersProcessCanChange) {
+    EXPECT_TRUE(driver_->check_changes(settings_, {{"broker.x", "1"}}));
+    const char* const program = GetParam() == std::string("kafka") ? "libs" : "binary";
+    EXPECT_FALSE(driver_->check_changes(settings_, {{program, "/nowhere"}}));
+    const Status rejected = driver_->check_changes(settings_, {{"replication", "1"}});
+    ASSERT_FALSE(rejected);
+    EXPECT_TRUE(rejected.error().message.starts_with("the setting replication cannot change"));
+}
+
+TEST_P(RealClusterTest, WaitsSurviveARestartOfTheBrokerThatTheyAskAndChangedSettingsStay) {
+    if (GetParam() == std::string("kafka")) GTEST_SKIP() << "Kafka has no admin API";
+    constexpr std::uint64_t kTimeoutMs = kPatienceNs / 1'000'000;
+    const auto system =
+        open(Durability::kQuorumDisk, {{"nodes", "4"}, {"broker.default_partitions", "5"}});
+    ASSERT_NE(system, nullptr);
+    ASSERT_TRUE(system->create_topics(1));
+    harness::Nodes& nodes = *system->nodes();
+    const auto has_change = [&](std::uint32_t node) {
+        const std::string path = "/proc/" + std::to_string(nodes.facts(node).pid) + "/cmdline";
+        return harness::read_whole_file(path).value_or("").find("--default-partitions=7") !=
+               std::string::npos;
+    };
+    ASSERT_TRUE(nodes.change_settings(0, {{"broker.default-partitions", "7"}}));
+    EXPECT_FALSE(has_change(0));
+    ::kill(nodes.facts(0).pid, SIGKILL);
+    auto may_stop = std::async(std::launch::async,
+                               [&] { return nodes.broker_admin()->await_may_stop(0, kTimeoutMs); });
+    auto removed = std::async(std::launch::async, [&] { return nodes.membership()->remove(3); });
+    for (int start = 0; start < 2; ++start) {
+        ASSERT_TRUE(nodes.start(0));
+        ASSERT_TRUE(nodes.wait_ready(0, kTimeoutMs));
+        EXPECT_TRUE(has_change(0));
+    }
+    EXPECT_FALSE(has_change(1));
+    const Status allowed = may_stop.get();
+    EXPECT_TRUE(allowed) << allowed.error().message;
+    const auto removal = removed.get();
+    EXPECT_TRUE(removal) << removal.error().message;
 }
 
 // --- error paths ---

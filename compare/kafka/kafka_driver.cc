@@ -62,6 +62,7 @@ public:
     Status open(const harness::OpenRequest& request, std::unique_ptr<harness::NodeGroup> started) {
         KafkaOptions& options = parts_.options;
         nodes_ = std::move(started);
+        starter_ = request.starter;
         if (nodes_ != nullptr) {
             auto brokers = await_cluster(options, *nodes_);
             if (!brokers) return std::move(brokers).error();
@@ -72,11 +73,12 @@ public:
             auto group = ServerGroup::start(
                 {.kind = {.brand = parts_.brand, .parts = machine_, .options = options},
                  .directory = request.directory,
+                 .settings = request.settings,
                  .servers = options.nodes,
                  .places = request.places},
                 *nodes_);
             if (!group) return std::move(group).error();
-            group_ = std::move(*group);
+            starter_ = group_ = std::move(*group);
             options.admins = group_->admins();
         }
         if (nodes_ != nullptr) {
@@ -242,7 +244,10 @@ private:
     harness::NodeFacts facts(std::uint32_t node) const override { return nodes_->facts(node); }
     Status start(std::uint32_t node) override {
         const std::lock_guard lock(processes_mutex_);
-        return group_ == nullptr ? nodes_->restart(node) : group_->restart(node);
+        return starter_->restart(node);
+    }
+    Status change_settings(std::uint32_t node, const Settings& changes) override {
+        return starter_->change_settings(node, changes);
     }
     Status wait_ready(std::uint32_t node, std::uint64_t timeout_ms) override {
         return nodes_->wait_ready(node, timeout_ms);
@@ -377,10 +382,11 @@ private:
     }
 
     Parts parts_;
-    const KafkaParts& machine_;                  // The driver's.
-    std::unique_ptr<harness::NodeGroup> nodes_;  // Null if another process started the brokers.
-    std::unique_ptr<ServerGroup> group_;         // Null unless the built-in launcher started them.
-    BrokerPorts initial_ports_;                  // Empty unless a driver file started them.
+    const KafkaParts& machine_;                      // The driver's.
+    std::unique_ptr<harness::NodeGroup> nodes_;      // Null if another process started the brokers.
+    std::shared_ptr<harness::NodeStarter> starter_;  // It is set whenever nodes_ is.
+    std::shared_ptr<ServerGroup> group_;  // Null unless the built-in launcher started them.
+    BrokerPorts initial_ports_;           // Empty unless a driver file started them.
     std::unique_ptr<KafkaAdmin> admin_;
     Settings producer_live_;
     std::optional<RunTopics> topics_;
@@ -422,9 +428,8 @@ public:
 
     Result<harness::Capabilities> capabilities(const Settings& settings,
                                                std::vector<Durability> offered) const override {
-        const auto options = parse_kafka_options(Brand::kOther, parts_, settings);
+        const auto options = installed_broker_options(Brand::kOther, parts_, settings);
         if (!options) return options.error();
-        WALRUS_RETURN_IF_ERROR(check_parts(Brand::kOther, parts_, *options));
         for (const Durability durability : offered) {
             if (class_of_acknowledgements(*options, durability) == durability) continue;
             return Error{
@@ -465,9 +470,8 @@ public:
     }
 
     Result<harness::Capabilities> capabilities(const Settings& settings) const override {
-        const auto options = parse_kafka_options(brand_, parts_, settings);
+        const auto options = installed_broker_options(brand_, parts_, settings);
         if (!options) return options.error();
-        WALRUS_RETURN_IF_ERROR(check_parts(brand_, parts_, *options));
         std::vector<Durability> durabilities = {Durability::kProcess, options->replication > 1
                                                                           ? Durability::kQuorumDisk
                                                                           : Durability::kDisk};
@@ -487,6 +491,13 @@ public:
     Result<std::unique_ptr<harness::System>> open(
         const harness::OpenRequest& request) const override {
         return open_kafka_system(brand_, parts_, request);
+    }
+
+    Status check_changes(const Settings& settings, const Settings& changes) const override {
+        const auto changed = changed_broker_settings(brand_, settings, changes);
+        if (!changed) return changed.error();
+        WALRUS_RETURN_IF_ERROR(capabilities(*changed));
+        return {};
     }
 
     Result<std::string> fetch(const std::string& version) const override {

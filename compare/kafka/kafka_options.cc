@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <filesystem>
 #include <string_view>
 
 #include "compare/kafka/java/java_config.h"
@@ -154,7 +155,9 @@ Status select_library(const std::string& library, const Settings& settings, Kafk
 
 // A name alone is a program of this build, beside walrusd.
 std::string program_path(const std::string& binary, const std::string& walrusd) {
-    if (binary.find('/') != std::string::npos) return binary;
+    std::error_code error;
+    // The broker runs in a directory of its own.
+    if (binary.find('/') != std::string::npos) return std::filesystem::absolute(binary, error);
     return walrusd.substr(0, walrusd.rfind('/') + 1) + binary;
 }
 
@@ -232,6 +235,27 @@ Result<KafkaOptions> parse_kafka_options(Brand brand, const KafkaParts& parts,
                      "that cluster"};
     }
     return options;
+}
+
+Result<Settings> changed_broker_settings(Brand brand, const Settings& settings,
+                                         const Settings& changes) {
+    if (!value_of(settings, "address").empty()) return harness::with_changes(settings, changes, {});
+    if (brand == Brand::kKafka)
+        return harness::with_changes(settings, changes,
+                                     {"libs", "heap", "heap_initial", "broker.*"});
+    // walrusd takes both spellings of a name, so the change must replace the other one too.
+    Settings others = settings;
+    std::erase_if(others, [&](const auto& setting) {
+        return std::ranges::any_of(changes, [&](const auto& change) {
+            return as_flag_name(change.first) == as_flag_name(setting.first);
+        });
+    });
+    return harness::with_changes(std::move(others), changes, {"binary", "arguments", "broker.*"});
+}
+
+std::string as_flag_name(std::string setting) {
+    std::ranges::replace(setting, '_', '-');
+    return setting;
 }
 
 std::uint32_t default_replication(Durability durability, std::size_t brokers) {

@@ -84,6 +84,14 @@ struct KafkaParts {
 Result<KafkaOptions> parse_kafka_options(Brand brand, const KafkaParts& parts,
                                          const harness::Settings& settings);
 
+// Returns the settings of one started broker after `changes`.  Fails with kInvalidArgument for a
+// setting that does not belong to a single broker's process.
+Result<harness::Settings> changed_broker_settings(Brand brand, const harness::Settings& settings,
+                                                  const harness::Settings& changes);
+
+// Returns the name of the walrusd flag for a broker setting, such as "acl-file" for "acl_file".
+std::string as_flag_name(std::string setting);
+
 // Returns the replication factor for an external cluster of `brokers` brokers.  It is 3, or the
 // number of brokers if that is smaller.  The durability class "disk" means one replica.
 std::uint32_t default_replication(harness::Durability durability, std::size_t brokers);

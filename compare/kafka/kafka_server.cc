@@ -103,6 +103,13 @@ Status check_parts(Brand brand, const KafkaParts& parts, const KafkaOptions& opt
                              options.libs)};
 }
 
+Result<KafkaOptions> installed_broker_options(Brand brand, const KafkaParts& parts,
+                                              const harness::Settings& settings) {
+    auto options = parse_kafka_options(brand, parts, settings);
+    if (options) WALRUS_RETURN_IF_ERROR(check_parts(brand, parts, *options));
+    return options;
+}
+
 Result<harness::NodeLaunch> prepare_broker(const ServerKind& kind, const ServerSpec& spec,
                                            std::uint32_t node) {
     std::error_code error;
@@ -167,11 +174,7 @@ std::vector<std::string> walrusd_command(const KafkaOptions& options, const Serv
                           {"peer-tls-ca", certificate}});
         }
     }
-    for (const auto& [setting, value] : options.broker_overrides) {
-        std::string name = setting;
-        std::ranges::replace(name, '_', '-');
-        flags[name] = value;
-    }
+    for (const auto& [name, value] : options.broker_overrides) flags[as_flag_name(name)] = value;
     for (const auto& [name, value] : flags) command.push_back(fmt::format("--{}={}", name, value));
     for (const std::string& flag : entry_flags(spec)) command.push_back(flag);
     command.insert(command.end(), options.arguments.begin(), options.arguments.end());

@@ -12,6 +12,10 @@ namespace walrus::compare {
 // kUnsupported, with what to do about it: something is not on this machine.
 Status check_parts(Brand brand, const KafkaParts& parts, const KafkaOptions& options);
 
+// Parses the settings of a broker, and checks that its program is installed.
+Result<KafkaOptions> installed_broker_options(Brand brand, const KafkaParts& parts,
+                                              const harness::Settings& settings);
+
 // Formats the broker's storage if that is new, and returns how to start the broker as a node.
 Result<harness::NodeLaunch> prepare_broker(const ServerKind& kind, const ServerSpec& spec,
                                            std::uint32_t node);

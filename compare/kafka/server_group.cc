@@ -13,6 +13,7 @@
 #include "compare/kafka/server_certificate.h"
 #include "compare/kafka/wait_until.h"
 #include "harness/driver/file_descriptor.h"
+#include "harness/driver/process_tree.h"
 
 namespace walrus::compare {
 namespace {
@@ -62,6 +63,7 @@ Result<std::unique_ptr<ServerGroup>> ServerGroup::start(const GroupPlan& plan,
                                                         harness::NodeGroup& nodes) {
     WALRUS_RETURN_IF_ERROR(check_parts(plan.kind.brand, plan.kind.parts, plan.kind.options));
     std::unique_ptr<ServerGroup> group(new ServerGroup(plan.kind, nodes));
+    group->settings_.assign(plan.servers, plan.settings);
     for (std::uint32_t attempt = 1;; ++attempt) {
         WALRUS_RETURN_IF_ERROR(group->lay_out(plan));
         const Status started = group->start_all();
@@ -154,6 +156,16 @@ bool ServerGroup::has_data(std::uint32_t node) const {
     return fs::exists(member, error) && !fs::is_empty(member, error);
 }
 
+bool ServerGroup::runs(std::uint32_t node) const {
+    const pid_t pid = node < nodes_.count() ? nodes_.facts(node).pid : 0;
+    return pid != 0 && !harness::has_ended(pid);
+}
+
+std::uint32_t ServerGroup::id_of(std::uint32_t node) const {
+    const std::lock_guard lock(ids_mutex_);
+    return servers_[node].id;
+}
+
 // A node without data joins by way of one that runs, or else of one that has data.  Only the first
 // node of a cluster of which nothing is left begins a new one.
 void ServerGroup::choose_entry(std::uint32_t node) {
@@ -196,8 +208,20 @@ Status ServerGroup::restart(std::uint32_t node) {
     return launch(node);
 }
 
-Status ServerGroup::launch(std::uint32_t node) {
-    auto prepared = prepare_broker(kind_, servers_[node], node);
+Status ServerGroup::change_settings(std::uint32_t node, const harness::Settings& changes) {
+    auto changed = changed_broker_settings(kind_.brand, settings_[node], changes);
+    if (!changed) return std::move(changed).error();
+    WALRUS_RETURN_IF_ERROR(installed_broker_options(kind_.brand, kind_.parts, *changed));
+    settings_[node] = std::move(*changed);
+    return {};
+}
+
+Status ServerGroup::launch(std::uint32_t node, const std::vector<std::string>& extra_arguments) {
+    auto options = parse_kafka_options(kind_.brand, kind_.parts, settings_[node]);
+    if (!options) return std::move(options).error();
+    options->tls_directory = kind_.options.tls_directory;
+    std::ranges::copy(extra_arguments, std::back_inserter(options->arguments));
+    auto prepared = prepare_broker({kind_.brand, kind_.parts, *options}, servers_[node], node);
     if (!prepared) return std::move(prepared).error();
     return nodes_.start(node, std::move(*prepared));
 }
@@ -238,12 +262,11 @@ Status ServerGroup::await_may_stop(std::uint32_t node, std::uint64_t timeout_ms)
     Status answer;
     wait_until(timeout_ms * 1'000'000, [&] {
         answer = ask_may_stop(spec.place.host, spec.ports.admin);
-        return answer || !runs(node);
+        return answer.has_value();
     });
     return answer ? answer : Error{Errc::kTimeout, answer.error().message};
 }
 
-// The host and the ports never change after start(), so any thread may read them.
 std::string ServerGroup::metrics(std::uint32_t node) const {
     const ServerSpec& spec = servers_[node];
     return ask_metrics(spec.place.host, spec.ports.admin);
@@ -256,10 +279,7 @@ Status ServerGroup::take_checkpoint(std::uint32_t node, std::uint64_t timeout_ms
 
 Status ServerGroup::start_restore(std::uint32_t node) {
     choose_entry(node);
-    auto prepared = prepare_broker(kind_, servers_[node], node);
-    if (!prepared) return std::move(prepared).error();
-    prepared->arguments.emplace_back("--restore-from-object-store");
-    return nodes_.start(node, std::move(*prepared));
+    return launch(node, {"--restore-from-object-store"});
 }
 
 std::optional<harness::LeadershipView> ServerGroup::leadership(

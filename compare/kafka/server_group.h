@@ -2,7 +2,9 @@
 // and a harness::NodeGroup runs their processes.
 #pragma once
 
+#include <atomic>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <span>
 #include <string>
@@ -17,13 +19,14 @@ namespace walrus::compare {
 
 struct GroupPlan {
     ServerKind kind;
-    std::string directory;  // Fresh, or left by an earlier group of the same size.
+    std::string directory;       // Fresh, or left by an earlier group of the same size.
+    harness::Settings settings;  // The options of `kind` were parsed from them.
     std::uint32_t servers = 1;
     std::span<const harness::NodePlace> places = {};
 };
 
-// Used by the thread that started it; `nodes` and what `plan` refers to must outlive it.
-class ServerGroup final : public harness::Membership {
+// It follows the thread rule of harness::Nodes.  `nodes` and what `plan` refers to must outlive it.
+class ServerGroup final : public harness::Membership, public harness::NodeStarter {
 public:
     // Starts them and returns when all serve clients, as full members.  kTimeout, kClosed: one did
     // not come up.
@@ -34,7 +37,8 @@ public:
     std::string admins() const;  // As KafkaOptions has them.
 
     // Starts a broker again with the flags that its data requires.
-    Status restart(std::uint32_t node);
+    Status restart(std::uint32_t node) override;
+    Status change_settings(std::uint32_t node, const harness::Settings& changes) override;
     RoleHints role_hints() const;
 
     // As harness::Nodes has it.
@@ -66,15 +70,23 @@ private:
     Status give_ports();
     Status start_all();
     bool has_data(std::uint32_t node) const;
-    bool runs(std::uint32_t node) { return node < nodes_.count() && nodes_.check_alive(node); }
+    // Returns true if the node's process exists.  Any thread may call it.
+    bool runs(std::uint32_t node) const;
+    // Returns the node's present broker id.  Any thread may call it.
+    std::uint32_t id_of(std::uint32_t node) const;
     void choose_entry(std::uint32_t node);
-    Status launch(std::uint32_t node);
+    // Starts the node with its own settings, and with `extra_arguments` for this start only.
+    Status launch(std::uint32_t node, const std::vector<std::string>& extra_arguments = {});
 
     const ServerKind kind_;
     harness::NodeGroup& nodes_;
+    // The places and ports never change after start(), so any thread may read them.
     std::vector<ServerSpec> servers_;
-    std::uint32_t last_id_ = 0;  // The largest that any of them ever had.
-    std::uint32_t helper_ = 0;   // Who carried the last removal out, and so reaches a controller.
+    mutable std::mutex ids_mutex_;             // It is held while an id in servers_ changes.
+    std::vector<harness::Settings> settings_;  // Each node's settings, with its changes.
+    std::uint32_t last_id_ = 0;                // The largest that any of them ever had.
+    // The node that carried out the last removal, and so reaches a controller.
+    std::atomic<std::uint32_t> helper_ = 0;
 };
 
 }  // namespace walrus::compare

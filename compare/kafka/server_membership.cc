@@ -19,7 +19,7 @@ constexpr std::uint64_t kEndNs = 20'000'000'000;
 }  // namespace
 
 Result<std::string> ServerGroup::remove(std::uint32_t node) {
-    const std::uint32_t id = servers_[node].id;
+    const std::uint32_t id = id_of(node);
     const std::string path = fmt::format("/v1/nodes/{}/remove", id);
     Result<std::string> answer = Error{Errc::kTimeout, "no other broker is running"};
     // Not done yet is an answer, too, and asking again waits for it.
@@ -52,21 +52,25 @@ Result<std::string> ServerGroup::join(std::uint32_t node) {
         }
         if (error) return Error{Errc::kIo, fmt::format("empty {}: {}", data, error.message())};
     }
-    spec.id = ++last_id_;  // Ids are never used again.
-    spec.join = spec.members[helper_];
+    {
+        const std::lock_guard lock(ids_mutex_);
+        spec.id = ++last_id_;  // Ids are never used again.
+    }
+    choose_entry(node);
+    if (const std::uint32_t helper = helper_; runs(helper)) spec.join = spec.members[helper];
     WALRUS_RETURN_IF_ERROR(launch(node));
     return fmt::format("joins as node {} through {}", spec.id, spec.join);
 }
 
 Result<std::string> ServerGroup::await_whole(std::uint32_t node, std::uint64_t timeout_ms) {
     const ServerSpec& spec = servers_[node];
+    const std::uint32_t id = id_of(node);
     Result<std::string> missing = std::string("no broker was queried");
     const bool whole = wait_until(timeout_ms * 1'000'000, [&] {
-        missing = ask_what_is_missing(spec.place.host, spec.ports.admin, spec.id);
+        missing = ask_what_is_missing(spec.place.host, spec.ports.admin, id);
         return missing && missing->empty();
     });
-    if (whole)
-        return fmt::format("node {} is a voter, and every segment is fully replicated", spec.id);
+    if (whole) return fmt::format("node {} is a voter, and every segment is fully replicated", id);
     return Error{Errc::kTimeout, missing ? *missing : missing.error().message};
 }
 

@@ -20,6 +20,11 @@ constexpr std::array kDurabilities = {Durability::kNone, Durability::kProcess,
 
 }  // namespace
 
+Status Driver::check_changes(const Settings& settings, const Settings& changes) const {
+    WALRUS_RETURN_IF_ERROR(with_changes(settings, changes, {}));
+    return {};
+}
+
 std::string_view durability_name(Durability durability) {
     switch (durability) {
         case Durability::kNone: return "none";

@@ -208,6 +208,7 @@ private:
 };
 
 class Nodes;
+class NodeStarter;
 class Streams;
 
 // A finding that the system's client program, and not the system, limited the appends.
@@ -266,6 +267,8 @@ struct OpenRequest {
     std::uint32_t writers = 1;  // Producers that will be made.
     // Of servers that the driver starts, by node; nodes behind the last one have none.
     std::vector<NodePlace> places = {};
+    // It is set if a driver has started the nodes, and passes them to a built-in client.
+    std::shared_ptr<NodeStarter> starter = {};
 };
 
 // Thread-safe, without state of its own.
@@ -278,6 +281,10 @@ public:
     // the system needs is not on this machine; rows go on without it.
     virtual Result<Capabilities> capabilities(const Settings& settings) const = 0;
     virtual Result<std::unique_ptr<System>> open(const OpenRequest& request) const = 0;
+    // Checks, before a run, that Nodes::change_settings() accepts `changes` for a system with
+    // `settings`.  Fails with kInvalidArgument and the name of a setting that cannot change, or as
+    // capabilities() does for the changed settings.
+    virtual Status check_changes(const Settings& settings, const Settings& changes) const;
     // Returns the version of the system that `settings` select.
     virtual std::string version(const Settings& /*settings*/) const { return describe().version; }
     // Downloads the system for the current user and returns its directory.  An empty `version`

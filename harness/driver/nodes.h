@@ -51,6 +51,7 @@ struct CopyComparison {
 };
 
 // How nodes of a system become members and cease to be: what its operators would do.
+// remove() and await_whole() are waits, in the sense of the thread rule of Nodes.
 class Membership {
 public:
     virtual ~Membership() = default;
@@ -75,7 +76,7 @@ public:
     virtual ~BrokerAdmin() = default;
 
     // Returns when the node can be stopped without making a partition unavailable.  Fails with
-    // kTimeout and the system's reasons.  It is called on the thread that uses the nodes.
+    // kTimeout and the system's reasons.  It is a wait, in the sense of the thread rule of Nodes.
     virtual Status await_may_stop(std::uint32_t node, std::uint64_t timeout_ms) = 0;
     // Returns the node's metrics, or "" if it does not respond.  Any thread may call it.
     virtual std::string metrics(std::uint32_t node) const = 0;
@@ -87,10 +88,27 @@ public:
     virtual Status start_restore(std::uint32_t node) = 0;
 };
 
+// Starts nodes again, with the settings that each has by then.  Its methods implement
+// Nodes::start() and Nodes::change_settings(), also for a client that did not start the nodes
+// itself.
+class NodeStarter {
+public:
+    virtual ~NodeStarter() = default;
+
+    virtual Status restart(std::uint32_t node) = 0;
+    virtual Status change_settings(std::uint32_t node, const Settings& changes) = 0;
+};
+
 class TransientClients;
 
-// Used by one thread, the one that opened the system: its processes end with that thread.  Faults
-// act on the processes and files from outside; here is only what the system's own way is.
+// Faults act on the processes and files from outside; here is only what the system's own way is.
+//
+// Thread rule: the thread that opened the system calls the methods, because a process ends with the
+// thread that started it.  Any thread may call count(), facts(), leadership(), membership(),
+// broker_admin(), BrokerAdmin::metrics() and the three waits: Membership::remove(),
+// Membership::await_whole() and BrokerAdmin::await_may_stop().  During a wait, any node may be
+// killed and started again.  remove() then asks another node, and the other two waits continue
+// until their node is back or their time is up.
 class Nodes {
 public:
     virtual ~Nodes() = default;
@@ -100,6 +118,11 @@ public:
     // Starts it on what is in its data directory, at its old address; returns at once.  A process
     // of it that still runs is killed.
     virtual Status start(std::uint32_t node) = 0;
+    // Changes system settings, such as `binary`, for one node.  They apply at its next start, and
+    // stay for later ones.  Fails like Driver::check_changes(), and then changes nothing.
+    virtual Status change_settings(std::uint32_t /*node*/, const Settings& /*changes*/) {
+        return Error{Errc::kUnsupported, "the settings of this system cannot change during a run"};
+    }
     // Returns when it answers clients.  kTimeout: not in time; kClosed: it ended, with its last
     // words.
     virtual Status wait_ready(std::uint32_t node, std::uint64_t timeout_ms) = 0;

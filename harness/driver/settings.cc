@@ -110,6 +110,27 @@ std::string did_you_mean(std::string_view name, std::span<const std::string_view
     return fmt::format(" (known: {})", fmt::join(known, ", "));
 }
 
+Result<Settings> with_changes(Settings settings, const Settings& changes,
+                              const std::vector<std::string_view>& changeable) {
+    for (const auto& change : changes) {
+        const std::string& name = change.first;
+        const auto matches = [&](std::string_view pattern) {
+            return pattern.ends_with('*') ? name.starts_with(pattern.substr(0, pattern.size() - 1))
+                                          : name == pattern;
+        };
+        if (std::ranges::none_of(changeable, matches)) {
+            const std::string others =
+                changeable.empty() ? "this system has no setting that can"
+                                   : fmt::format("only these can: {}", fmt::join(changeable, ", "));
+            return Error{
+                Errc::kInvalidArgument,
+                fmt::format("the setting {} cannot change during a run; {}", name, others)};
+        }
+        settings[name] = change.second;
+    }
+    return settings;
+}
+
 const std::string* SettingsReader::take(std::string_view name) {
     known_.emplace(name);
     const auto found = settings_.find(std::string(name));

@@ -6,6 +6,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "harness/driver/driver.h"
 
@@ -25,6 +26,11 @@ std::string format_count(std::uint64_t count);
 
 // " (did you mean \"x\"?)" for the nearest of `known`, or " (known: a, b, c)" when none is near.
 std::string did_you_mean(std::string_view name, std::span<const std::string_view> known);
+
+// Returns `settings` with `changes` applied.  `changeable` has the names that may change, where
+// "broker.*" stands for a prefix.  Fails with kInvalidArgument and the name of any other change.
+Result<Settings> with_changes(Settings settings, const Settings& changes,
+                              const std::vector<std::string_view>& changeable);
 
 // Takes settings out of a map one by one; finish() then complains about what nobody took.
 // The first bad value is kept and returned by finish() as well.
