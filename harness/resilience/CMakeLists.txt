@@ -44,3 +44,7 @@ walrus_room(harness_resilience COLD
                explore/operation_choice_test.cc
   TEST_DEPS    walrus::harness_streams walrus::testing
 )
+
+if(WALRUS_BUILD_TESTS AND TARGET walrusd)
+  walrus_harness_script_test(harness.steps steps/steps_test.py $<TARGET_FILE:walrusd>)
+endif()

@@ -48,6 +48,8 @@ FaultRunner::FaultRunner(Parts parts)
                    .on_cut = [this](const PowerCutRecord& cut) { parts_.history.power_cut(cut); }}),
       is_gone_(node_count()) {
     if (parts_.request.network != nullptr) shaper_.emplace(*parts_.request.network);
+    if (!parts_.request.scenario.faults.empty())
+        node_settings_.assign(node_count(), system_spec().settings);
 }
 
 void FaultRunner::run(std::uint64_t begin_ns) {
@@ -222,7 +224,8 @@ std::unique_ptr<Fault> FaultRunner::make(const FaultPlan& plan, const Target& ta
              .fault_id = id,
              .object_store = request.object_store,
              .mutex = &mutex_,
-             .broken_links = &broken_links_},
+             .broken_links = &broken_links_,
+             .node_settings = &node_settings_[*target.node]},
             *target.node);
     }
     Settings placeholders = {{"node", target.name}};
@@ -295,7 +298,8 @@ void FaultRunner::start(Repetition& step, Injection& injection, ActiveFault& fau
     if (plan.kind == FaultKind::kDestroy || is_removed) is_gone_[node] = true;
     if (is_gone_[node] || (injected && plan.kind == FaultKind::kCorrupt))
         parts_.health.mark_damaged(node);
-    const bool has_shut_down = plan.kind == FaultKind::kTerm || is_removed;
+    const bool has_shut_down =
+        plan.kind == FaultKind::kTerm || plan.kind == FaultKind::kRollingRestart || is_removed;
     if (injected && has_shut_down && parts_.health.has_exited(node))
         parts_.health.check_shutdown(node);
 }
@@ -372,7 +376,7 @@ void FaultRunner::check_effect(Injection& injection) {
 
 void FaultRunner::inject(Repetition& step, std::span<const Target> targets) {
     const FaultPlan& plan = step.plan;
-    if (plan.await_may_stop && (!await_may_stop(targets) || must_stop())) return;
+    if (needs_may_stop(plan) && (!await_may_stop(targets) || must_stop())) return;
     if (has_conflict(plan, targets)) return;
     Injection& injection = injections_.emplace_back(Injection{.plan = plan});
     ++begun_count_;
@@ -418,7 +422,12 @@ void FaultRunner::heal(Injection& injection) {
     for (ActiveFault& each : active) {
         const auto healed = await_healed(*each.fault);
         healed_ns_ = parts_.clock.monotonic_ns();
-        if (!healed && each.is_undone && each.target.node && !is_obstructed()) {
+        if (const Status sound = each.is_undone ? each.fault->check_healed() : Status(); !sound) {
+            parts_.history.note(fmt::format("fault {} ({} of {}) proves nothing: {}", each.id,
+                                            fault_name(plan.kind), each.target.name,
+                                            sound.error().message));
+            has_stalled_ = true;
+        } else if (!healed && each.is_undone && each.target.node && !is_obstructed()) {
             parts_.health.restart_failed(*each.target.node, healed.error());
         }
         // The judgement quotes the last step of a fault, so that step repeats why it had no effect.
@@ -461,6 +470,21 @@ void FaultRunner::record(const FaultPlan& plan, const ActiveFault& fault, std::s
                           .state = seen ? state : "failed",
                           .what = seen ? *seen : seen.error().message},
                          parts_.clock.monotonic_ns());
+}
+
+bool FaultRunner::needs_may_stop(const FaultPlan& plan) const {
+    // With fewer replicas, stopping a broker always makes a partition unavailable.
+    constexpr std::uint32_t kMinReplicas = 3;
+    return plan.await_may_stop ||
+           (plan.prefers_may_stop && parts_.system.nodes()->broker_admin() != nullptr &&
+            replicas_of(parts_.request.scenario, system_spec()) >= kMinReplicas &&
+            std::ranges::count_if(is_gone_, [](const auto& is_gone) { return !is_gone; }) >=
+                kMinReplicas);
+}
+
+const SystemSpec& FaultRunner::system_spec() const {
+    return *std::ranges::find(parts_.request.scenario.systems, parts_.request.system,
+                              &SystemSpec::name);
 }
 
 std::uint32_t FaultRunner::node_count() const {

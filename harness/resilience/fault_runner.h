@@ -121,6 +121,9 @@ private:
     Result<std::string> await_healed(Fault& fault);
     void record(const FaultPlan& plan, const ActiveFault& fault, std::string_view state,
                 const Result<std::string>& seen);
+    // Returns true if the step must wait until the system reports that its target may be stopped.
+    bool needs_may_stop(const FaultPlan& plan) const;
+    const SystemSpec& system_spec() const;
     std::uint32_t node_count() const;
     std::uint64_t start_timeout_ms() const;
 
@@ -132,6 +135,7 @@ private:
     std::multiset<Link> broken_links_;
     // Whether each node was destroyed or decommissioned.  Faults read this without the mutex.
     std::vector<std::atomic<bool>> is_gone_;
+    std::vector<Settings> node_settings_;  // The current system settings of each node.
     bool has_checked_disk_ = false;
     bool has_stalled_ = false;
     std::uint32_t next_id_ = 0;

@@ -61,7 +61,7 @@ std::uint64_t worker_timeout_ms(const ResilienceScenario& scenario, const System
         if (!plan.during.empty()) step_ns += due.at_ns;
         const std::uint64_t rounds = rounds_of(scenario, plan);
         total_ns += rounds * step_ns;
-        starts += rounds * (plan.await_may_stop ? 2 * nodes : nodes);
+        starts += rounds * (plan.await_may_stop || plan.prefers_may_stop ? 2 * nodes : nodes);
     }
     return (total_ns + last_due_ns) / 1'000'000 +
            starts * restart_timeout_ms(scenario, system.name) +

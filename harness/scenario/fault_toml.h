@@ -12,6 +12,8 @@ void read_clock_fault(TomlTable& table, FaultPlan& plan);
 void read_connection_fault(TomlTable& table, NetworkKind network, FaultPlan& plan);
 void read_load_burst(TomlTable& table, FaultPlan& plan);
 void read_command_fault(TomlTable& table, FaultPlan& plan);
+// Sets the defaults of a rolling restart, so it must precede the reading of the common keys.
+void read_rolling_restart(TomlTable& table, FaultPlan& plan);
 // Reads `name` and `during`, and notes which other keys decide when the step begins and ends.
 void read_step_order(TomlTable& table, FaultPlan& plan);
 // Adds a problem for each name that is used twice, and for each `during` that can never begin.
@@ -19,6 +21,8 @@ void check_step_names(const std::vector<FaultPlan>& plans, Problems& problems);
 
 // Fails with kInvalidArgument if the fault's targets or commands do not fit the system.
 Status check_fault_against(const FaultPlan& plan, const SystemSpec& system);
+// Fails with kInvalidArgument if the driver cannot apply the settings of a rolling restart.
+Status check_changes_against(const FaultPlan& plan, const SystemSpec& system, const Driver& driver);
 
 // Reads the table [operator].  `node` is null if the scenario has none.
 void read_operator(const toml::table* node, OperatorPlan& plan, Problems& problems);

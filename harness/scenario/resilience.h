@@ -24,10 +24,11 @@ namespace walrus::harness {
 
 // What is done to a node; and how it is undone.  Fault names are the same in the simulator.
 enum class FaultKind {
-    kKill,          // SIGKILL.  Started again.
-    kTerm,          // SIGTERM.  Started again.
-    kPause,         // SIGSTOP.  SIGCONT.
-    kRestartStorm,  // Killed and started again many times, often before it is ready.
+    kKill,            // SIGKILL.  Started again.
+    kTerm,            // SIGTERM.  Started again.
+    kRollingRestart,  // As kTerm, for one node after the other, and possibly with new settings.
+    kPause,           // SIGSTOP.  SIGCONT.
+    kRestartStorm,    // Killed and started again many times, often before it is ready.
     kWipe,        // Killed, and all its data removed.  A new member; where none can be, as it was.
     kWipedFirst,  // All killed, one wiped and started alone.  The others, then as kWipe.
     kRecycle,     // Taken out by way of the others.  A new member, on nothing.
@@ -88,7 +89,7 @@ inline bool is_permanent(FaultKind kind) {
 // Returns true for the steps that take as long as they need, whatever their `duration` is.
 inline bool is_operation(FaultKind kind) {
     return kind == FaultKind::kCommand || kind == FaultKind::kDecommission ||
-           kind == FaultKind::kRecycle;
+           kind == FaultKind::kRecycle || kind == FaultKind::kRollingRestart;
 }
 // Returns true if the fault needs a disk that can lose unsynced data.
 bool needs_fault_disk(FaultKind kind);
@@ -146,6 +147,9 @@ struct FaultPlan {
     // The name of the step during which this one happens.  `at_ns` then counts from its start.
     std::string during = {};
     bool has_at = false;
+    Settings changes = {};  // The system settings that kRollingRestart changes.
+    // As `await_may_stop`, but only if the system can tell, and has enough replicas to say yes.
+    bool prefers_may_stop = false;
     StepEnd end = StepEnd::kHealing;
 
     // Returns true if the step begins at a time, and not when the earlier steps have ended.

@@ -34,6 +34,7 @@ struct FaultKindFacts {
 constexpr auto kFaultKindFacts = std::to_array<FaultKindFacts>({
     {FaultKind::kKill, "kill"},
     {FaultKind::kTerm, "term"},
+    {FaultKind::kRollingRestart, "rolling-restart"},
     {FaultKind::kPause, "pause"},
     {FaultKind::kRestartStorm, "restart-storm"},
     {FaultKind::kWipe, "wipe"},
@@ -227,6 +228,7 @@ void read_fault(const toml::table& node, ResilienceScenario& scenario, Problems&
     if (!table.has("kind") && !table.has("type")) table.problem("kind", "is required");
     plan.kind = enumerator(table, "kind", plan.kind, kFaultKinds, fault_name);
     read_fault_target(table, plan);
+    read_rolling_restart(table, plan);
     plan.at_ns = table.duration_ns("at", plan.at_ns);
     plan.every_ns = table.duration_ns("every", plan.every_ns);
     plan.times = small(table.count("times", plan.times, 1, kMostFaults));
@@ -554,6 +556,9 @@ Status check_against(const ResilienceScenario& scenario, const Registry& registr
                       "is an embedded engine, so it has no server process to inject faults into"};
         }
         if (status) status = check_nodes(scenario, system);
+        for (const FaultPlan& plan : scenario.faults) {
+            if (status) status = check_changes_against(plan, system, **driver);
+        }
         if (status) status = check_client_library(scenario.load, system);
         if (status) continue;
         problems.push_back(fmt::format("{}:{}: system {}: {}", scenario.path, system.line,

@@ -3,7 +3,7 @@ walrus_room(harness_fault
           object_store_server.h process_control.h power_cut_recorder.h
   SOURCES data_fault.cc disk_fault.cc fault.cc membership_fault.cc network_fault.cc
           process_control.cc clock_fault.cc command_fault.cc dns_server.cc gray_fault.cc
-          object_store_server.cc power_cut_recorder.cc record_search.cc
+          object_store_server.cc power_cut_recorder.cc record_search.cc restart_fault.cc
   DEPS         walrus::base walrus::harness_driver walrus::harness_faultfs
                walrus::harness_clock walrus::harness_network walrus::harness_scenario
   PRIVATE_DEPS fmt::fmt walrus::harness_metrics walrus::harness_workload

@@ -13,6 +13,7 @@
 #include "harness/resilience/fault/network_fault.h"
 #include "harness/resilience/fault/node_fault.h"
 #include "harness/resilience/fault/process_control.h"
+#include "harness/resilience/fault/restart_fault.h"
 #include "harness/resilience/network/namespace_network.h"
 
 namespace walrus::harness {
@@ -149,6 +150,7 @@ std::unique_ptr<Fault> make_fault(const FaultPlan& plan, const FaultTools& tools
     switch (plan.kind) {
         case FaultKind::kKill: return std::make_unique<SignalFault<SIGKILL>>(tools, node);
         case FaultKind::kTerm: return std::make_unique<SignalFault<SIGTERM>>(tools, node);
+        case FaultKind::kRollingRestart: return make_restart_fault(plan, tools, node);
         case FaultKind::kPause: return std::make_unique<PauseFault>(tools, node);
         case FaultKind::kRestartStorm:
             return std::make_unique<StormFault>(tools, node, plan.restarts);

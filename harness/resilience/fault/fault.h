@@ -68,6 +68,8 @@ struct FaultTools {
     std::mutex* mutex = nullptr;
     // The links that the active faults have broken, once for each fault.  It may be null.
     std::multiset<Link>* broken_links = nullptr;
+    // The node's current system settings, which a rolling restart with changes needs and updates.
+    Settings* node_settings = nullptr;
 };
 
 // Fails with kUnsupported, and says what is missing, if this host cannot inject the fault.
@@ -110,6 +112,8 @@ public:
     // after a fault that leaves the node running.  It is called without FaultTools::mutex, and
     // again after a failure that another step may have caused.
     virtual Result<std::string> await_healed() { return std::string(); }
+    // Fails if the scenario, and not the system, is at fault for the state after await_healed().
+    virtual Status check_healed() { return {}; }
 };
 
 // `plan.kind` must not be kCommand or kLoadBurst, which need no node.

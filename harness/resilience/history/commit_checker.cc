@@ -15,7 +15,8 @@ bool exceeds_class(const FaultRecord& fault, Durability durability) {
     if (fault.kind == "power-loss" || fault.kind == "eio-on-sync")
         return durability < Durability::kDisk;
     return durability == Durability::kNone &&
-           (fault.kind == "kill" || fault.kind == "term" || fault.kind == "restart-storm");
+           (fault.kind == "kill" || fault.kind == "term" || fault.kind == "restart-storm" ||
+            fault.kind == "rolling-restart");
 }
 
 class CommitChecker {

@@ -115,6 +115,18 @@ void read_load_burst(TomlTable& table, FaultPlan& plan) {
     }
 }
 
+void read_rolling_restart(TomlTable& table, FaultPlan& plan) {
+    if (plan.kind != FaultKind::kRollingRestart) return;
+    if (!table.has("target")) plan.target = Role::kAll;
+    plan.in_turn = true;
+    plan.duration_ns = 0;
+    plan.prefers_may_stop = !table.has("await_may_stop");
+    plan.changes = table.settings("settings");
+    if (table.flag("lasts", false))
+        table.problem("lasts",
+                      "does not apply, because each node is started before the next stops");
+}
+
 void read_step_order(TomlTable& table, FaultPlan& plan) {
     plan.name = table.text("name", "");
     plan.during = table.text("during", "");
@@ -124,7 +136,8 @@ void read_step_order(TomlTable& table, FaultPlan& plan) {
     if (plan.kind == FaultKind::kDecommission ||
         (plan.kind == FaultKind::kCommand && !table.has("duration"))) {
         plan.end = StepEnd::kInjected;
-    } else if (plan.kind == FaultKind::kRecycle || plan.kind == FaultKind::kWipe) {
+    } else if (plan.kind == FaultKind::kRecycle || plan.kind == FaultKind::kWipe ||
+               plan.kind == FaultKind::kRollingRestart) {
         plan.end = StepEnd::kHealed;
     }
 }
@@ -172,6 +185,16 @@ void read_operator(const toml::table* node, OperatorPlan& plan, Problems& proble
         table.problem("operations", kinds.error().message);
     }
     table.finish();
+}
+
+Status check_changes_against(const FaultPlan& plan, const SystemSpec& system,
+                             const Driver& driver) {
+    if (plan.changes.empty()) return {};
+    const Status checked = driver.check_changes(system.settings, plan.changes);
+    if (checked) return {};
+    return Error{Errc::kInvalidArgument,
+                 fmt::format("settings of the rolling-restart on line {}: {}", plan.line,
+                             checked.error().message)};
 }
 
 Status check_fault_against(const FaultPlan& plan, const SystemSpec& system) {
