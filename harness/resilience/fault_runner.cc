@@ -101,6 +101,12 @@ bool FaultRunner::is_obstructed() const {
     });
 }
 
+bool FaultRunner::has_one_injection() const {
+    return std::ranges::count_if(injections_, [](const Injection& injection) {
+               return injection.stage != Injection::Stage::kLasting;
+           }) == 1;
+}
+
 void FaultRunner::wait_for(std::uint64_t duration_ns) {
     if (duration_ns == 0) return;
     const std::uint64_t deadline_ns = parts_.clock.monotonic_ns() + duration_ns;
@@ -191,6 +197,7 @@ bool FaultRunner::await_may_stop(std::span<const Target> targets) {
         const Status allowed = unlocked(
             &mutex_, [&] { return admin.await_may_stop(*target.node, start_timeout_ms()); });
         if (allowed) continue;
+        if (is_gone_[*target.node]) return false;  // Another step has removed the node meanwhile.
         parts_.history.stall(
             fmt::format("{} was not safe to stop within {} s, so no further fault was injected: {}",
                         target.name, start_timeout_ms() / 1000, allowed.error().message));
@@ -236,9 +243,7 @@ std::unique_ptr<Fault> FaultRunner::make(const FaultPlan& plan, const Target& ta
                              {"data", std::filesystem::absolute(facts.data, error)},
                              {"pid", fmt::format("{}", facts.pid)}});
     }
-    const bool was_alone = std::ranges::count_if(injections_, [](const Injection& injection) {
-                               return injection.stage != Injection::Stage::kLasting;
-                           }) == 1;
+    const bool was_alone = has_one_injection();
     return make_command_fault(
         plan, {.placeholders = std::move(placeholders),
                .working_directory = std::filesystem::path(request.scenario.path).parent_path(),
@@ -461,7 +466,7 @@ void FaultRunner::record(const FaultPlan& plan, const ActiveFault& fault, std::s
     if (seen && state == "healed") parts_.health.mark_up(fault.target.name);
     // A storm restarts the node while it is injected, and fails if it finds no process to kill.
     if (!seen && state == "witnessed" && plan.kind == FaultKind::kRestartStorm &&
-        seen.error().code == Errc::kNotFound && !is_obstructed()) {
+        seen.error().code == Errc::kNotFound && !is_obstructed() && has_one_injection()) {
         parts_.health.restart_failed(*fault.target.node, seen.error());
     }
     parts_.history.fault({.id = fault.id,

@@ -86,6 +86,8 @@ private:
     void check_exits(const Injection* except = nullptr);
     // Returns true if a lasting fault is active that can stop a node or keep it from starting.
     bool is_obstructed() const;
+    // Returns true if no injection is in progress except the caller's, and those that last.
+    bool has_one_injection() const;
     void wait_for(std::uint64_t duration_ns);
     void wait_for_acks(std::uint64_t count);
     // Returns the nodes that the plan names, or those that have its role now.
@@ -103,7 +105,7 @@ private:
                std::uint64_t signalled_ns);
     // Notes that the step is in progress, which starts the steps that happen during it.
     void mark_in_progress(Repetition& step, Injection& injection);
-    // Records that the injection's step was in progress until `end_ns`, if `end` applies to it.
+    // Records that the injection's step was in progress until `end_ns`, if the step ends at `end`.
     void record_progress(const Injection& injection, StepEnd end, std::uint64_t end_ns);
     // Invalidates the run if the first `acknowledged` records were not written to the faulty disk.
     void check_disk_is_used(std::uint64_t acknowledged);
