@@ -154,6 +154,18 @@ Status ask_for_checkpoint(const std::string& host, std::uint16_t admin_port,
                                              timeout_ms, status->value("checkpoint_progress", ""))};
 }
 
+Result<std::string> ask_broker_state(const std::string& host, std::uint16_t admin_port,
+                                     std::uint32_t id) {
+    const auto answer = get_admin_path(host, admin_port, "/v1/nodes");
+    const auto document = nlohmann::json::parse(answer ? answer->body : "", nullptr, false);
+    if (!document.is_object()) return Error{Errc::kIo, "no response to /v1/nodes"};
+    for (const auto& broker : document.value("nodes", nlohmann::json::array())) {
+        if (broker.is_object() && broker.value("node_id", kNoBroker) == id)
+            return broker.value("state", "");
+    }
+    return Error{Errc::kNotFound, fmt::format("/v1/nodes does not list broker {}", id)};
+}
+
 std::string ask_metrics(const std::string& host, std::uint16_t admin_port) {
     auto answer = get_admin_path(host, admin_port, "/metrics", kMetricsTimeoutS);
     return answer && answer->status == 200 ? std::move(answer->body) : "";

@@ -52,6 +52,10 @@ Status ask_may_stop(const std::string& host, std::uint16_t admin_port);
 Status ask_for_checkpoint(const std::string& host, std::uint16_t admin_port,
                           std::uint64_t timeout_ms);
 
+// Returns the state of the broker `id`, such as "live" or "draining", as that walrusd sees it.
+Result<std::string> ask_broker_state(const std::string& host, std::uint16_t admin_port,
+                                     std::uint32_t id);
+
 // Returns the metrics of a walrusd, or "" if it does not respond.
 std::string ask_metrics(const std::string& host, std::uint16_t admin_port);
 

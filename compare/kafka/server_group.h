@@ -47,6 +47,7 @@ public:
     // As harness::Membership has it; of clusters of walrusd.
     bool can_change_members() const { return kind_.brand == Brand::kWalrusd && count() > 1; }
     Result<std::string> remove(std::uint32_t node) override;
+    bool is_leaving(std::uint32_t node) const override;
     Result<std::string> join(std::uint32_t node) override;
     Result<std::string> await_whole(std::uint32_t node, std::uint64_t timeout_ms) override;
 

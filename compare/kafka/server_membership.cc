@@ -6,6 +6,7 @@
 #include "compare/kafka/cluster_view.h"
 #include "compare/kafka/server_group.h"
 #include "compare/kafka/wait_until.h"
+#include "harness/driver/process_tree.h"
 
 namespace walrus::compare {
 namespace {
@@ -40,6 +41,17 @@ Result<std::string> ServerGroup::remove(std::uint32_t node) {
                      fmt::format("node {} was removed, and still runs as n{}", id, node + 1)};
     }
     return answer;
+}
+
+bool ServerGroup::is_leaving(std::uint32_t node) const {
+    for (std::uint32_t i = 0; i < count(); ++i) {
+        const std::uint32_t asked = (node + 1 + i) % count();
+        if (!runs(asked) || harness::process_state(nodes_.facts(asked).pid) == 'T') continue;
+        const auto state =
+            ask_broker_state(servers_[asked].place.host, servers_[asked].ports.admin, id_of(node));
+        if (state) return *state == "draining";
+    }
+    return false;
 }
 
 Result<std::string> ServerGroup::join(std::uint32_t node) {

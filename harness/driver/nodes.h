@@ -59,6 +59,9 @@ public:
     // Takes the node out for good, whether it runs or not, by way of the others.  When it returns,
     // what the node held is elsewhere and its process has ended.
     virtual Result<std::string> remove(std::uint32_t node) = 0;
+    // Returns true if the cluster has accepted a remove() of the node, and has not finished it. Any
+    // thread may call it.
+    virtual bool is_leaving(std::uint32_t node) const = 0;
     // Starts it again with nothing, at its old address, as a new member under a new id; returns at
     // once.
     virtual Result<std::string> join(std::uint32_t node) = 0;
@@ -103,12 +106,12 @@ class TransientClients;
 
 // Faults act on the processes and files from outside; here is only what the system's own way is.
 //
-// Thread rule: the thread that opened the system calls the methods, because a process ends with the
-// thread that started it.  Any thread may call count(), facts(), leadership(), membership(),
-// broker_admin(), BrokerAdmin::metrics() and the three waits: Membership::remove(),
-// Membership::await_whole() and BrokerAdmin::await_may_stop().  During a wait, any node may be
-// killed and started again.  remove() then asks another node, and the other two waits continue
-// until their node is back or their time is up.
+// Thread rule: one thread at a time calls the methods, and must then outlive the nodes, because a
+// process ends with the thread that started it.  Meanwhile, any thread may call count(), facts(),
+// leadership(), membership(), broker_admin(), BrokerAdmin::metrics() and the four waits:
+// wait_ready(), Membership::remove(), Membership::await_whole() and BrokerAdmin::await_may_stop().
+// During a wait, any node may be killed and started again.  wait_ready() may then fail, remove()
+// asks another node, and the other two continue until their node is back or their time is up.
 class Nodes {
 public:
     virtual ~Nodes() = default;

@@ -206,13 +206,17 @@ bool FaultRunner::await_may_stop(std::span<const Target> targets) {
     return !has_stalled_;
 }
 
-std::unique_ptr<Fault> FaultRunner::make(const FaultPlan& plan, const Target& target,
-                                         std::uint32_t id) {
+std::unique_ptr<Fault> FaultRunner::make(Repetition& step, Injection& injection,
+                                         const Target& target, std::uint32_t id) {
+    const FaultPlan& plan = step.plan;
     const ProveRequest& request = parts_.request;
     if (plan.kind == FaultKind::kLoadBurst) {
         return make_load_burst(plan.load_factor, parts_.pace, parts_.clock, parts_.history);
     }
     if (plan.kind != FaultKind::kCommand) {
+        std::function<void()> on_leaving;
+        if (!plan.name.empty())
+            on_leaving = [this, &step, &injection] { mark_in_progress(step, injection); };
         return make_fault(
             plan,
             {.nodes = *parts_.system.nodes(),
@@ -232,7 +236,8 @@ std::unique_ptr<Fault> FaultRunner::make(const FaultPlan& plan, const Target& ta
              .object_store = request.object_store,
              .mutex = &mutex_,
              .broken_links = &broken_links_,
-             .node_settings = &node_settings_[*target.node]},
+             .node_settings = &node_settings_[*target.node],
+             .on_leaving = std::move(on_leaving)},
             *target.node);
     }
     Settings placeholders = {{"node", target.name}};
@@ -290,12 +295,16 @@ void FaultRunner::start(Repetition& step, Injection& injection, ActiveFault& fau
                             plan.kind == FaultKind::kRestartStorm;
     FaultTiming timing = step.timing;
     timing.hit_ns = signalled_ns == 0 && is_gradual ? parts_.clock.monotonic_ns() : signalled_ns;
-    if (is_gradual) mark_in_progress(step, injection);
+    // The removal of a broker reports its own start, when the cluster has accepted it.
+    const bool is_removal =
+        plan.kind == FaultKind::kDecommission || plan.kind == FaultKind::kRecycle;
+    if (is_gradual && !is_removal) mark_in_progress(step, injection);
     const auto injected = fault.fault->inject();
     if (timing.hit_ns == 0) timing.hit_ns = parts_.clock.monotonic_ns();
     if (!injected) fault.injection_error = injected.error().message;
     record(plan, fault, "witnessed", injected);
     parts_.history.fault_timing(fault.id, timing);
+    if (is_removal) mark_in_progress(step, injection);
     record_progress(injection, StepEnd::kInjected, fault.fault->operation_end_ns());
     if (!fault.target.node) return;
     const std::uint32_t node = *fault.target.node;
@@ -387,7 +396,8 @@ void FaultRunner::inject(Repetition& step, std::span<const Target> targets) {
     ++begun_count_;
     for (const Target& target : targets) {
         const std::uint32_t id = next_id_++;
-        injection.faults.push_back({.id = id, .target = target, .fault = make(plan, target, id)});
+        injection.faults.push_back(
+            {.id = id, .target = target, .fault = make(step, injection, target, id)});
     }
     const std::uint64_t acknowledged = parts_.acknowledged();
     if (limits_disk(plan.kind)) check_disk_is_used(acknowledged);

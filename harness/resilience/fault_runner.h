@@ -97,7 +97,8 @@ private:
     // Returns true once the nodes may be stopped.  After a timeout, it records a stall and always
     // returns false, because an operator would not continue either.
     bool await_may_stop(std::span<const Target> targets);
-    std::unique_ptr<Fault> make(const FaultPlan& plan, const Target& target, std::uint32_t id);
+    std::unique_ptr<Fault> make(Repetition& step, Injection& injection, const Target& target,
+                                std::uint32_t id);
     // Starts the faults.  Those that start with a signal hit all their nodes simultaneously.
     void start_together(Repetition& step, Injection& injection);
     // Injects one fault, and records when it hit.  `signalled_ns` is 0 unless a signal started it.

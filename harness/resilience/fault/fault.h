@@ -70,6 +70,9 @@ struct FaultTools {
     std::multiset<Link>* broken_links = nullptr;
     // The node's current system settings, which a rolling restart with changes needs and updates.
     Settings* node_settings = nullptr;
+    // If it is set, the removal of a broker calls it with the mutex held, once the cluster has
+    // accepted the removal.
+    std::function<void()> on_leaving = {};
 };
 
 // Fails with kUnsupported, and says what is missing, if this host cannot inject the fault.

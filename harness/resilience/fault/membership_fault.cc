@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <chrono>
+#include <future>
 #include <string>
 #include <vector>
 
@@ -14,6 +16,7 @@ namespace walrus::harness {
 namespace {
 
 constexpr std::uint64_t kLookMs = 1;
+constexpr std::chrono::milliseconds kLeavingPollInterval(5);
 
 // The node comes back as another member, as its operators would have it: who it was is taken out
 // first.  Where members cannot change, it comes back as itself.
@@ -117,11 +120,20 @@ public:
         if (members() == nullptr) {
             return Error{Errc::kUnsupported, "this system does not support membership changes"};
         }
-        return unlocked(tools_.mutex, [&] {
+        auto removal = std::async(std::launch::async, [&] {
             auto removed = members()->remove(node_);
             end_ns_ = machine_clock().monotonic_ns();
             return removed;
         });
+        const auto await_leaving = [&] {
+            while (!members()->is_leaving(node_)) {
+                if (removal.wait_for(kLeavingPollInterval) == std::future_status::ready)
+                    return false;
+            }
+            return true;
+        };
+        if (tools_.on_leaving && unlocked(tools_.mutex, await_leaving)) tools_.on_leaving();
+        return unlocked(tools_.mutex, [&] { return removal.get(); });
     }
     std::uint64_t operation_end_ns() const final { return end_ns_; }
     Result<std::string> heal() override {

@@ -56,6 +56,7 @@ private:
         end(node);
         return std::string("it was removed");
     }
+    bool is_leaving(std::uint32_t) const override { return false; }
     Result<std::string> join(std::uint32_t node) override {
         done.push_back(fmt::format("join n{}", node + 1));
         WALRUS_RETURN_IF_ERROR(start(node));
