@@ -81,11 +81,11 @@ Status check_host_can_inject(FaultKind kind);
 // What the harness could not establish about a fault's effect.  It is void if clients noticed it.
 struct EffectDoubt {
     std::string what;
-    bool invalidates =
-        false;  // Otherwise the fault itself was proved or excused, and the run counts.
+    // If it is false, the fault itself was proved or excused, and the run counts.
+    bool invalidates = false;
 };
 
-// Used by one thread at a time.  heal() and then await_healed() are called once each,
+// Used by one thread at a time.  heal() and then await_healed() are called
 // after inject(), whether that succeeded or not.  They are two so that several nodes, which may
 // need each other, can be brought back together.
 class Fault {

@@ -111,8 +111,7 @@ std::vector<std::string> reasons_for_invalidity(const History& history, bool may
             0) {
         reasons.emplace_back(
             "the brokers accepted no request of [operator], so no admin operation was tested; "
-            "check "
-            "the client's permissions, or run for longer");
+            "check the client's permissions, or run for longer");
     }
     const bool began = std::ranges::any_of(history.appends, [&](const AppendOp& append) {
         return append.outcome == Outcome::kAcknowledged && append.done_ns < first_fault_ns;
