@@ -72,6 +72,7 @@ declare -A suites=(
     [faults]=scenarios/suites/quick.toml
     [rare-faults]=scenarios/suites/rare-faults.toml
     [object-store]=scenarios/resilience/object-store.toml
+    [upgrade]=scenarios/resilience/secured-upgrade.toml
     [scenarios]=scenarios/suites/full.toml
     [partitions]=scenarios/suites/partitions.toml
     [mutants]=scenarios/suites/mutants.toml
@@ -423,8 +424,11 @@ run_step() {
                 run_tests "$1" gate -R "$minio_tests" && run_suite "$1" "${busy_host[@]}"
             ;;
         upgrade)
-            build gate walrusd walrus-cli && WALRUSD_PREVIOUS=$(prepare upgrade) \
-                run_tests upgrade gate -R '^e2e\.((rolling|secured)_upgrade|refilling_disk)_test$'
+            local previous
+            build gate walrusd walrus-cli && previous=$(prepare upgrade) &&
+                WALRUSD_PREVIOUS=$previous run_tests upgrade gate \
+                    -R '^e2e\.((rolling|secured)_upgrade|refilling_disk)_test$' &&
+                run_suite "$1" "${busy_host[@]}" --set "system.0.settings.binary=$previous"
             ;;
         sanitized) run_tests sanitized dev -L '^e2e$' -E "$slow_when_sanitized" ;;
         threads) build gate walrus-cli && run_tests threads threads ;;

@@ -91,7 +91,7 @@ class Coverage(InClone):
         self.assertLess(set(self.steps("bash", ".ci/run")), set(full))
 
     def test_each_step_runs_the_suite_that_it_lists(self):
-        for stub in ("cmake", "ctest", "scripts/setup.sh"):
+        for stub in ("cmake", "ctest", "scripts/setup.sh", "scripts/build_release.sh"):
             self.script(stub, "true")
         self.script("scripts/checks/suite.py", 'echo "$2 $*" >>../suites')
         (self.clone / "build/kafka").mkdir(parents=True)
