@@ -16,7 +16,8 @@ walrus_room(compare_kafka
   SOURCES cluster_view.cc kafka_admin.cc kafka_driver.cc kafka_options.cc kafka_producer.cc
           kafka_reader.cc kafka_server.cc rdkafka_handle.cc server_group.cc server_membership.cc
           broker_roles.cc request_steps.cc connection_check.cc
-          kafka_download.cc kafka_streams.cc run_topics.cc server_certificate.cc
+          kafka_download.cc kafka_streams.cc run_topics.cc admin_api.cc
+          security/anonymous_check.cc security/security.cc properties/self_signed_certificate.cc
           properties/client_properties.cc properties/java_properties.cc
           properties/properties_file.cc properties/config_providers.cc
           properties/property_limits.cc properties/tls_settings.cc
@@ -57,6 +58,10 @@ endif()
 if(WALRUS_BUILD_TESTS AND TARGET walrusd AND TARGET walrus-cli)
   walrus_harness_script_test(compare.external_cluster external_cluster_test.py
                              $<TARGET_FILE:walrusd> $<TARGET_FILE:walrus-cli>)
+  if(WALRUS_HARNESS_PROOFS)
+    walrus_harness_script_test(compare.security security/security_test.py $<TARGET_FILE:walrusd>
+                               $<TARGET_FILE:walrus-cli>)
+  endif()
   walrus_harness_script_test(compare.java_tls properties/java_tls_test.py)
   walrus_harness_script_test(compare.java_client java/java_client_test.py $<TARGET_FILE:walrusd>
                              $<TARGET_FILE:walrus-cli>)

@@ -95,19 +95,25 @@ Result<NodeList> find_role(const KafkaOptions& options, harness::NodeGroup& node
 }
 
 Result<BrokerPorts> await_cluster(const KafkaOptions& options, harness::NodeGroup& nodes,
-                                  const std::function<bool(std::uint32_t)>& is_complete) {
+                                  const std::function<Status(std::uint32_t)>& check) {
     std::string problem;
     BrokerPorts ports;
+    Status checked;
+    const auto is_final = [&] {
+        return !checked && checked.error().code == Errc::kInvalidArgument;
+    };
     wait_until(options.start_timeout_ms * 1'000'000, [&] {
         problem.clear();
         for (std::uint32_t node = 0; node < nodes.count() && problem.empty(); ++node) {
             problem = why_not_joined(options, nodes, node, ports);
-            if (problem.empty() && is_complete && !is_complete(node))
-                problem = "the metadata quorum is incomplete";
+            if (!problem.empty() || !check) continue;
+            checked = check(node);
+            if (!checked) problem = checked.error().message;
         }
-        return problem.empty() || !nodes.check_alive();
+        return problem.empty() || is_final() || !nodes.check_alive();
     });
     WALRUS_RETURN_IF_ERROR(nodes.check_alive());
+    if (is_final()) return checked.error();
     if (problem.empty()) return ports;
     return Error{
         Errc::kTimeout,

@@ -33,9 +33,10 @@ Result<std::vector<std::uint32_t>> find_role(const KafkaOptions& options, harnes
                                              const RoleHints& hints, harness::Role role,
                                              const std::string& topic);
 
-// Returns the brokers once every node lists all nodes, and `is_complete`, if set, holds for it.
-// Fails with kClosed if a node exits, and with kTimeout after the start timeout.
+// Returns the brokers once every node lists all nodes, and `check`, if set, succeeds for it.  Fails
+// with kClosed if a node exits, with kTimeout after the start timeout, and immediately if `check`
+// fails with kInvalidArgument.
 Result<BrokerPorts> await_cluster(const KafkaOptions& options, harness::NodeGroup& nodes,
-                                  const std::function<bool(std::uint32_t node)>& is_complete = {});
+                                  const std::function<Status(std::uint32_t node)>& check = {});
 
 }  // namespace walrus::compare

@@ -1,47 +1,36 @@
 #include "compare/kafka/cluster_view.h"
 
 #include <fmt/format.h>
-#include <httplib.h>
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
 #include "compare/kafka/kafka_admin.h"
 #include "compare/kafka/wait_until.h"
-#include "harness/driver/supervised_process.h"
 
 namespace walrus::compare {
 namespace {
 
-constexpr int kAdminTimeoutS = 2;
-constexpr int kOperationTimeoutS = 10;  // It answers after a few seconds, done or not.
+constexpr std::uint64_t kOperationTimeoutMs =
+    10'000;  // It answers after a few seconds, done or not.
 // A broker gathers its metrics for up to 5 s, and then writes a line for each committed offset.
-constexpr int kMetricsTimeoutS = 15;
+constexpr std::uint64_t kMetricsTimeoutMs = 15'000;
 
 std::uint32_t id_of(std::int32_t id) {
     return id < 0 ? kNoBroker : static_cast<std::uint32_t>(id);
 }
 
-httplib::Result get_admin_path(const std::string& host, std::uint16_t admin_port,
-                               const std::string& path, int read_timeout_s = kAdminTimeoutS) {
-    httplib::Client client(host, admin_port);
-    client.set_connection_timeout(kAdminTimeoutS);
-    client.set_read_timeout(read_timeout_s);
-    return client.Get(path);
+// Returns the JSON object of a successful response.  Fails with `code` for any other response.
+Result<nlohmann::json> document_of(const Result<AdminResponse>& response, Errc code = Errc::kIo) {
+    if (!response) return response.error();
+    auto document = nlohmann::json::parse(response->body, nullptr, false);
+    if (response->is_ok() && document.is_object()) return document;
+    return response->as_error(code);
 }
 
 // The cluster as the walrusd with this admin address sees it.
-Result<nlohmann::json> ask_cluster(const std::string& host, std::uint16_t admin_port) {
-    const auto answer = get_admin_path(host, admin_port, "/v1/cluster");
-    const auto refused = [&](const std::string& why) {
-        return Error{Errc::kIo,
-                     fmt::format("ask {}:{} for its cluster: {}", host, admin_port, why)};
-    };
-    if (!answer) return refused(httplib::to_string(answer.error()));
-    if (answer->status != 200) return refused(fmt::format("HTTP {}", answer->status));
-    auto document = nlohmann::json::parse(answer->body, nullptr, false);
-    if (!document.is_object()) return refused("the response is not a JSON object");
-    return document;
+Result<nlohmann::json> ask_cluster(const AdminEndpoint& admin) {
+    return document_of(admin_get(admin, "/v1/cluster"));
 }
 
 Result<std::vector<std::uint32_t>> voters_in(const nlohmann::json& cluster) {
@@ -77,30 +66,20 @@ Result<ClusterView> ask_server(KafkaOptions options, const std::string& address,
     return view;
 }
 
-Result<std::vector<std::uint32_t>> ask_voters(const std::string& host, std::uint16_t admin_port) {
-    const auto cluster = ask_cluster(host, admin_port);
+Result<std::vector<std::uint32_t>> ask_voters(const AdminEndpoint& admin) {
+    const auto cluster = ask_cluster(admin);
     if (!cluster) return cluster.error();
     return voters_in(*cluster);
 }
 
-Result<std::string> ask_operation(const std::string& host, std::uint16_t admin_port,
-                                  const std::string& path) {
-    httplib::Client client(host, admin_port);
-    client.set_connection_timeout(kAdminTimeoutS);
-    client.set_read_timeout(kOperationTimeoutS);
-    const auto answer = client.Post(path);
-    const std::string what = fmt::format("POST {}:{}{}", host, admin_port, path);
-    if (!answer) return Error{Errc::kIo, what + ": " + httplib::to_string(answer.error())};
-    const auto document = nlohmann::json::parse(answer->body, nullptr, false);
-    if (answer->status == 200 && document.is_object() && document.contains("message")) {
-        return document["message"].get<std::string>();
-    }
-    return Error{Errc::kBusy, fmt::format("{}: HTTP {}: {}", what, answer->status, answer->body)};
+Result<std::string> ask_operation(const AdminEndpoint& admin, const std::string& path) {
+    const auto document = document_of(admin_post(admin, path, kOperationTimeoutMs), Errc::kBusy);
+    if (!document) return document.error();
+    return document->value("message", "");
 }
 
-Result<std::string> ask_what_is_missing(const std::string& host, std::uint16_t admin_port,
-                                        std::uint32_t id) {
-    const auto cluster = ask_cluster(host, admin_port);
+Result<std::string> ask_what_is_missing(const AdminEndpoint& admin, std::uint32_t id) {
+    const auto cluster = ask_cluster(admin);
     if (!cluster) return cluster.error();
     const auto voters = voters_in(*cluster);
     if (!voters) return voters.error();
@@ -115,35 +94,23 @@ Result<std::string> ask_what_is_missing(const std::string& host, std::uint16_t a
     return missing;
 }
 
-Status ask_may_stop(const std::string& host, std::uint16_t admin_port) {
-    const auto answer = get_admin_path(host, admin_port, "/v1/may-stop");
-    const std::string what = fmt::format("GET {}:{}/v1/may-stop", host, admin_port);
-    if (!answer) return Error{Errc::kIo, what + ": " + httplib::to_string(answer.error())};
-    if (answer->status == 200) return {};
+Status ask_may_stop(const AdminEndpoint& admin) {
+    auto answer = admin_get(admin, "/v1/may-stop");
+    if (!answer) return answer.error();
+    if (answer->is_ok()) return {};
     const auto document = nlohmann::json::parse(answer->body, nullptr, false);
-    return Error{Errc::kBusy, fmt::format("{}: HTTP {}: {}", what, answer->status,
-                                          document.contains("reasons") ? document["reasons"].dump()
-                                                                       : answer->body)};
+    if (document.contains("reasons")) answer->body = document["reasons"].dump();
+    return answer->as_error(Errc::kBusy);
 }
 
-Status ask_for_checkpoint(const std::string& host, std::uint16_t admin_port,
-                          std::uint64_t timeout_ms) {
-    httplib::Client client(host, admin_port);
-    client.set_connection_timeout(kAdminTimeoutS);
-    client.set_read_timeout(kOperationTimeoutS);
-    const auto document_of = [&](const httplib::Result& response) -> Result<nlohmann::json> {
-        auto document = nlohmann::json::parse(response ? response->body : "", nullptr, false);
-        if (response && response->status == 200 && document.is_object()) return document;
-        return Error{Errc::kIo,
-                     fmt::format("cannot take a checkpoint at {}:{}: {}", host, admin_port,
-                                 response ? harness::output_excerpt(response->body)
-                                          : httplib::to_string(response.error()))};
-    };
-    auto status = document_of(client.Post("/v1/object-store/checkpoint"));
-    if (!status) return status.error();
+Status ask_for_checkpoint(const AdminEndpoint& admin, std::uint64_t timeout_ms) {
+    auto status =
+        document_of(admin_post(admin, "/v1/object-store/checkpoint", kOperationTimeoutMs));
+    if (!status)
+        return Error{status.error().code, "cannot take a checkpoint: " + status.error().message};
     const auto index = status->value("index", std::uint64_t{0});
     const bool has_ended = wait_until(timeout_ms * 1'000'000, [&] {
-        status = document_of(client.Get("/v1/object-store"));
+        status = document_of(admin_get(admin, "/v1/object-store", kOperationTimeoutMs));
         if (!status) return true;
         const nlohmann::json last = status->value("last_checkpoint", nlohmann::json());
         return last.is_object() && last.value("index", std::uint64_t{0}) > index;
@@ -154,9 +121,9 @@ Status ask_for_checkpoint(const std::string& host, std::uint16_t admin_port,
                                              timeout_ms, status->value("checkpoint_progress", ""))};
 }
 
-std::string ask_metrics(const std::string& host, std::uint16_t admin_port) {
-    auto answer = get_admin_path(host, admin_port, "/metrics", kMetricsTimeoutS);
-    return answer && answer->status == 200 ? std::move(answer->body) : "";
+std::string ask_metrics(const AdminEndpoint& admin) {
+    auto answer = admin_get(admin, "/metrics", kMetricsTimeoutMs);
+    return answer && answer->is_ok() ? std::move(answer->body) : "";
 }
 
 }  // namespace walrus::compare

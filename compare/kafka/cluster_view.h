@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "compare/kafka/admin_api.h"
 #include "compare/kafka/kafka_options.h"
 #include "harness/driver/nodes.h"
 #include "walrus/base/result.h"
@@ -31,28 +32,25 @@ Result<ClusterView> ask_server(KafkaOptions options, const std::string& address,
                                const std::string& topic, std::uint64_t timeout_ms);
 
 // Ids of the members that vote on metadata, as the walrusd with this admin address sees it.
-Result<std::vector<std::uint32_t>> ask_voters(const std::string& host, std::uint16_t admin_port);
+Result<std::vector<std::uint32_t>> ask_voters(const AdminEndpoint& admin);
 
 // Asks it for an operation, as an operator does; what it says when it was done.  kBusy: it was
 // refused or is not done yet, kIo: no answer.
-Result<std::string> ask_operation(const std::string& host, std::uint16_t admin_port,
-                                  const std::string& path);
+Result<std::string> ask_operation(const AdminEndpoint& admin, const std::string& path);
 
 // What is missing, as that walrusd sees it, until node `id` votes, every topic has a leader and
 // every segment all its copies on nodes that serve; "": nothing.
-Result<std::string> ask_what_is_missing(const std::string& host, std::uint16_t admin_port,
-                                        std::uint32_t id);
+Result<std::string> ask_what_is_missing(const AdminEndpoint& admin, std::uint32_t id);
 
 // Asks a walrusd whether it may be stopped now.  Fails with kBusy and its reasons if it may not,
 // and with kIo if it does not respond.
-Status ask_may_stop(const std::string& host, std::uint16_t admin_port);
+Status ask_may_stop(const AdminEndpoint& admin);
 
 // Asks a walrusd for a checkpoint in the object store, and waits until it is complete.  Fails with
 // kIo if the broker rejects the request or does not respond, and with kTimeout and its progress.
-Status ask_for_checkpoint(const std::string& host, std::uint16_t admin_port,
-                          std::uint64_t timeout_ms);
+Status ask_for_checkpoint(const AdminEndpoint& admin, std::uint64_t timeout_ms);
 
 // Returns the metrics of a walrusd, or "" if it does not respond.
-std::string ask_metrics(const std::string& host, std::uint16_t admin_port);
+std::string ask_metrics(const AdminEndpoint& admin);
 
 }  // namespace walrus::compare

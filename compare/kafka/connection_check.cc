@@ -34,17 +34,11 @@ void on_connection_error(rd_kafka_t*, int code, const char* reason, void* opaque
 }
 
 std::string connection_hint(const ConnectionFailure& failure) {
-    // Older versions repeat the client's nonce, which Kafka 4 reports as invalid credentials.
-    constexpr int kFirstVersionWithCorrectScram = 0x02060100;
     if (failure.code == RD_KAFKA_RESP_ERR__AUTHENTICATION &&
         failure.reason.find("invalid credentials with SASL mechanism SCRAM") != std::string::npos &&
-        rd_kafka_version() < kFirstVersionWithCorrectScram) {
-        return fmt::format(
-            "check the username and the password. If they are right, the cause is librdkafka {}: "
-            "SCRAM with Kafka 4 needs librdkafka 2.6.1 or newer. Install one, for example with "
-            "'micromamba create -p ~/librdkafka -c conda-forge librdkafka', and run the harness "
-            "with LD_LIBRARY_PATH=~/librdkafka/lib",
-            rd_kafka_version_str());
+        !why_no_scram_with_kafka4().empty()) {
+        return "check the username and the password. If they are right, the cause is " +
+               why_no_scram_with_kafka4();
     }
     if (failure.code == RD_KAFKA_RESP_ERR__AUTHENTICATION) {
         return "check the username, the password and sasl.mechanism";
@@ -57,6 +51,17 @@ std::string connection_hint(const ConnectionFailure& failure) {
 }
 
 }  // namespace
+
+std::string why_no_scram_with_kafka4() {
+    // Older versions repeat the client's nonce, which Kafka 4 reports as invalid credentials.
+    constexpr int kFirstVersionWithCorrectScram = 0x02060100;
+    if (rd_kafka_version() >= kFirstVersionWithCorrectScram) return "";
+    return fmt::format(
+        "librdkafka {}: SCRAM with Kafka 4 needs librdkafka 2.6.1 or newer. Install one, for "
+        "example with 'micromamba create -p ~/librdkafka -c conda-forge librdkafka', and run the "
+        "harness with LD_LIBRARY_PATH=~/librdkafka/lib",
+        rd_kafka_version_str());
+}
 
 Status check_connection(const harness::Settings& properties) {
     ConnectionFailure failure;

@@ -9,4 +9,7 @@ namespace walrus::compare {
 // librdkafka's reason and a hint as soon as TLS or SASL fails, and otherwise after a few seconds.
 Status check_connection(const harness::Settings& properties);
 
+// Returns why the loaded librdkafka cannot use SCRAM with Kafka 4 and how to replace it, or "".
+std::string why_no_scram_with_kafka4();
+
 }  // namespace walrus::compare

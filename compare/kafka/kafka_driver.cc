@@ -5,7 +5,6 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <filesystem>
 #include <mutex>
 #include <optional>
 #include <utility>
@@ -69,7 +68,8 @@ public:
             initial_ports_ = *std::move(brokers);
         } else if (options.address.empty()) {
             nodes_ = std::make_unique<harness::NodeGroup>();
-            options.tls_directory = std::filesystem::absolute(request.directory);
+            WALRUS_RETURN_IF_ERROR(
+                options.security.create_credentials(request.directory, request.places));
             auto group = ServerGroup::start(
                 {.kind = {.brand = parts_.brand, .parts = machine_, .options = options},
                  .directory = request.directory,
@@ -79,11 +79,15 @@ public:
                 *nodes_);
             if (!group) return std::move(group).error();
             starter_ = group_ = std::move(*group);
-            options.admins = group_->admins();
         }
         if (nodes_ != nullptr) {
             options.address = nodes_->addresses();
             options.warmed_up = "none";
+        }
+        if (options.security.is_on() && options.security.credentials_directory().empty()) {
+            return Error{Errc::kInvalidArgument,
+                         "the setting security cannot apply to brokers that already run; with "
+                         "ending = \"keep\", set it on the [[system]]"};
         }
         if (is_external()) WALRUS_RETURN_IF_ERROR(check_connection(admin_properties(options)));
         auto admin = open_admin(admin_properties(options));
@@ -132,6 +136,7 @@ public:
         if (options.uses_java) config["java_client"] = kafka_version(options.libs);
         add("broker.", described(told_broker_config(*admin_)), config);
         config["librdkafka"] = rd_kafka_version_str();
+        if (options.security.is_on()) config["security"] = options.security.name();
         config["started_by"] = is_external() ? "the user" : "the harness";
         if (is_external()) config[harness::kExternalCluster] = parts_.options.address;
         // An external broker can compress records itself, whatever the producer does.
@@ -159,13 +164,18 @@ public:
         }
         const std::string& warmed_up = parts_.options.warmed_up;
         if (nodes_ != nullptr && !warmed_up.empty()) counters["warm_up"] = warmed_up;
+        if (!is_watched_) return counters;
+        const auto traces = ask_traces(admins(), true);
         const std::string steps =
-            is_watched_ ? step_shares(ask_traces(parts_.options.admins, true)) : "";
+            traces ? step_shares(*traces) : "no request traces: " + traces.error().message;
         if (!steps.empty()) counters[harness::kRequestSteps] = steps;
         return counters;
     }
 
-    void watch_steps() override { is_watched_ = !ask_traces(parts_.options.admins, false).empty(); }
+    void watch_steps() override {
+        const auto traces = ask_traces(admins(), false);
+        is_watched_ = !traces || !traces->empty();  // counters() reports a rejection.
+    }
 
     void note_warm_up(const std::string& outcome) override { parts_.options.warmed_up = outcome; }
     Status create_topics(std::uint32_t count) override { return create_topics(count, 1); }
@@ -215,11 +225,12 @@ public:
         Settings settings = {{"address", parts_.options.address},
                              {"replication", fmt::format("{}", parts_.options.replication)}};
         if (!parts_.options.warmed_up.empty()) settings["warmed_up"] = parts_.options.warmed_up;
-        if (!parts_.options.admins.empty()) settings["admins"] = parts_.options.admins;
+        settings.merge(admin_settings(admins()));
         if (!parts_.options.client_socket.empty()) {
             settings[harness::kClientSocket] = parts_.options.client_socket;
         }
-        if (parts_.options.tls) settings["tls_directory"] = parts_.options.tls_directory;
+        if (const Security& security = parts_.options.security; security.is_on())
+            settings["credentials_directory"] = security.credentials_directory();
         if (nodes_ != nullptr) settings["pid"] = fmt::format("{}", fmt::join(processes(), ","));
         return settings;
     }
@@ -227,6 +238,7 @@ public:
     harness::Nodes* nodes() override { return nodes_ == nullptr ? nullptr : this; }
 
     Status check_client() override {
+        if (group_ != nullptr) WALRUS_RETURN_IF_ERROR(group_->check_security());
         if (parts_.options.client_socket.empty()) return {};
         const auto link = HostLink::connect(parts_.options.client_socket);
         return link ? Status() : link.error();
@@ -250,7 +262,7 @@ private:
         return starter_->change_settings(node, changes);
     }
     Status wait_ready(std::uint32_t node, std::uint64_t timeout_ms) override {
-        return nodes_->wait_ready(node, timeout_ms);
+        return group_ ? group_->wait_ready(node, timeout_ms) : nodes_->wait_ready(node, timeout_ms);
     }
     std::optional<int> collected_status(std::uint32_t node) override {
         return nodes_->wait_status(node);
@@ -332,6 +344,10 @@ private:
     }
     static Settings described(const Result<Settings>& config) {
         return config ? *config : Settings{{"unavailable", config.error().message}};
+    }
+
+    std::vector<AdminEndpoint> admins() const {
+        return group_ != nullptr ? group_->admins() : admin_endpoints(parts_.options);
     }
 
     std::string topic_name(std::uint32_t topic) const { return topics_->name(topic); }

@@ -11,7 +11,6 @@
 
 #include "compare/kafka/java/java_config.h"
 #include "compare/kafka/properties/property_limits.h"
-#include "compare/kafka/server_certificate.h"
 #include "harness/driver/settings.h"
 #include "harness/driver/streams.h"
 #include "walrus/base/text.h"
@@ -91,12 +90,7 @@ void override_with(const Settings& overrides, Settings& properties) {
 
 // Adds what every client needs to reach the brokers, and the user's common properties.
 void add_common(const KafkaOptions& options, Settings& properties) {
-    if (options.tls) {
-        properties["security.protocol"] = "ssl";
-        properties["ssl.ca.location"] = options.tls_directory + kCertificateFile;
-        // librdkafka 2.0 cannot match an IP address against a certificate.
-        properties["ssl.endpoint.identification.algorithm"] = "none";
-    }
+    override_with(options.security.librdkafka_properties(), properties);
     override_with(options.client.common, properties);
 }
 
@@ -125,16 +119,18 @@ Status read_overrides(harness::SettingsReader& reader, KafkaOptions& options) {
     options.topic_overrides = reader.with_prefix("topic.");
     options.name_prefix = reader.text("name_prefix", "bench-");
     options.wait_for_partitions = reader.flag("wait_for_partitions", true);
-    options.tls = reader.flag("tls", false);
-    options.tls_directory = reader.text("tls_directory", "");
+    auto security = Security::read(reader);
     auto client = read_client_properties(reader);
     if (!client) return std::move(client).error();
     options.client = std::move(*client);
+    if (!security) return std::move(security).error();
+    options.security = std::move(*security);
     const bool is_external = !options.address.empty() && options.warmed_up.empty();
-    if (is_external && (options.tls || !options.broker_overrides.empty())) {
-        return Error{Errc::kInvalidArgument,
-                     "the settings tls and broker.* configure brokers that the harness starts; for "
-                     "the cluster at `address`, set client.security.protocol or client_file"};
+    if (is_external && (options.security.is_on() || !options.broker_overrides.empty())) {
+        return Error{
+            Errc::kInvalidArgument,
+            "the settings security, tls and broker.* configure brokers that the harness starts; "
+            "for the cluster at `address`, set client.security.protocol or client_file"};
     }
     return {};
 }
@@ -197,6 +193,7 @@ Result<KafkaOptions> parse_kafka_options(Brand brand, const KafkaParts& parts,
                        0);  // The harness warms the brokers up, and this checks the value.
     options.warmed_up = reader.text("warmed_up", "");
     options.admins = reader.text("admins", "");
+    options.admin_token_file = reader.text("admin_token_file", "");
     const Status overrides = read_overrides(reader, options);
     options.has_linger = settings.contains("linger_ms");
     options.linger_ms = reader.number("linger_ms", 0);
@@ -217,11 +214,12 @@ Result<KafkaOptions> parse_kafka_options(Brand brand, const KafkaParts& parts,
         options.broker_overrides.try_emplace("sync_interval_ms",
                                              std::to_string(options.sync_interval_ms));
     if (brand == Brand::kOther &&
-        (options.tls || options.racks > 0 || !options.broker_overrides.empty())) {
-        return Error{Errc::kInvalidArgument,
-                     "the settings tls, racks and broker.* need the driver kafka or walrusd; in a "
-                     "driver file, configure the brokers with start or config.*, and the client "
-                     "with client.*"};
+        (options.security.is_on() || options.racks > 0 || !options.broker_overrides.empty())) {
+        return Error{
+            Errc::kInvalidArgument,
+            "the settings security, tls, racks and broker.* need the driver kafka or walrusd; in a "
+            "driver file, configure the brokers with start or config.*, and the client "
+            "with client.*"};
     }
     WALRUS_RETURN_IF_ERROR(select_library(library, settings, options));
     if (std::ranges::find(kCompressions, options.compression) == kCompressions.end()) {

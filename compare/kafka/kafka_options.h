@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "compare/kafka/properties/client_properties.h"
+#include "compare/kafka/security/security.h"
 #include "harness/driver/driver.h"
 
 namespace walrus::compare {
@@ -37,10 +38,10 @@ struct KafkaOptions {
     // The outcome of the warm-up.  It is empty if the harness did not start the brokers.
     std::string warmed_up;
     std::string admins;  // Of walrusd: "host:port" of its admin ports, with spaces between them.
+    std::string admin_token_file;
     harness::Settings broker_overrides;  // The settings broker.*, without that prefix.
     harness::Settings features;  // kKafka: the feature levels with which storage is formatted.
-    bool tls = false;
-    std::string tls_directory;  // Holds the certificate (server_certificate.h) if `tls` is set.
+    Security security;
 
     // Topics.
     std::string name_prefix;            // For the topics and groups that the driver creates.

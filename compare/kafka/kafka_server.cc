@@ -10,9 +10,11 @@
 #include <utility>
 #include <vector>
 
-#include "compare/kafka/server_certificate.h"
+#include "compare/kafka/connection_check.h"
 #include "harness/driver/file_descriptor.h"
 #include "walrus/base/random.h"
+#include "walrus/base/text.h"
+#include "walrus/client/host_token.h"
 
 namespace walrus::compare {
 namespace {
@@ -27,17 +29,22 @@ constexpr std::uint64_t kListenPollNs = 500'000;
 constexpr std::string_view kMainJar = "kafka_2.13-";
 
 Status format_kafka(const ServerKind& kind, const ServerSpec& spec) {
-    std::vector<std::string> command =
-        java_command(kind.parts, kind.options,
-                     {"kafka.tools.StorageTool", "format", "-t",
-                      spec.cluster_id.empty() ? random_kafka_cluster_id() : spec.cluster_id, "-c",
-                      "server.properties"});
+    std::vector<std::string> arguments = {
+        "kafka.tools.StorageTool",
+        "format",
+        "-t",
+        spec.cluster_id.empty() ? random_kafka_cluster_id() : spec.cluster_id,
+        "-c",
+        "server.properties"};
     for (const auto& [name, level] : kind.options.features) {
-        command.insert(command.end(), {"--feature", fmt::format("{}={}", name, level)});
+        arguments.insert(arguments.end(), {"--feature", fmt::format("{}={}", name, level)});
     }
-    const auto formatted =
-        harness::run_to_end({.arguments = std::move(command), .directory = spec.directory},
-                            kind.options.start_timeout_ms);
+    auto with_users = kind.options.security.kafka_format_arguments(std::move(arguments));
+    if (!with_users) return std::move(with_users).error();
+    const auto formatted = harness::run_to_end(
+        {.arguments = java_command(kind.parts, kind.options, std::move(*with_users)),
+         .directory = spec.directory},
+        kind.options.start_timeout_ms);
     if (formatted) return {};
     const bool is_late = formatted.error().code == Errc::kTimeout;
     return Error{formatted.error().code,
@@ -60,13 +67,15 @@ Result<std::vector<std::string>> kafka_command(const ServerKind& kind, const Ser
     const KafkaOptions& options = kind.options;
     // The options of Kafka's own start script, but for the heap.  Compiler threads must not end,
     // because their CPU time shows whether the broker is warm.
-    return java_command(
-        kind.parts, options,
+    std::vector<std::string> arguments = options.security.kafka_jvm_options();
+    arguments.insert(
+        arguments.end(),
         {"-server", "-Xms" + options.heap_initial, "-Xmx" + options.heap, "-XX:+UseG1GC",
          "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35",
          "-XX:+ExplicitGCInvokesConcurrent", "-XX:MaxInlineLevel=15", "-Djava.awt.headless=true",
          "-XX:-UseDynamicNumberOfCompilerThreads", "-Xlog:gc:file=gc.log",
          "-Dlog4j2.configurationFile=log4j2.properties", "kafka.Kafka", "server.properties"});
+    return java_command(kind.parts, options, std::move(arguments));
 }
 
 // Returns the flags with which a broker enters its cluster.  A member ignores them.  They are
@@ -75,6 +84,21 @@ std::vector<std::string> entry_flags(const ServerSpec& spec) {
     if (spec.members.empty()) return {};
     if (spec.join.empty()) return {"--bootstrap"};
     return {"--join", spec.join};
+}
+
+// Returns true if this walrusd has the setting cluster_secret_file.  An upgrade starts from a
+// release without it, and the documented upgrade adds the secret to each broker in turn.
+bool has_cluster_secret_setting(const KafkaOptions& options) {
+    const auto help =
+        harness::run_to_end({.arguments = {options.binary, "--help"}}, options.start_timeout_ms);
+    return !help || help->find("--cluster-secret-file") != std::string::npos;
+}
+
+// Returns the flags for the settings security and broker.*, without their dashes.
+harness::Settings configured_flags(const KafkaOptions& options, const ServerSpec& spec) {
+    harness::Settings flags = options.security.walrusd_flags(!spec.members.empty());
+    for (const auto& [name, value] : options.broker_overrides) flags[as_flag_name(name)] = value;
+    return flags;
 }
 
 }  // namespace
@@ -96,7 +120,14 @@ Status check_parts(Brand brand, const KafkaParts& parts, const KafkaOptions& opt
                      "java was not found; install Java 17 or newer (scripts/setup.sh --with-kafka "
                      "does that)"};
     }
-    if (!kafka_version(options.libs).empty()) return {};
+    const std::string version = kafka_version(options.libs);
+    if (starts_brokers && brand == Brand::kKafka && options.security.has_scram() &&
+        leading_number(version) >= 4 && !why_no_scram_with_kafka4().empty()) {
+        return Error{Errc::kUnsupported,
+                     fmt::format("security = \"{}\" does not work with {}", options.security.name(),
+                                 why_no_scram_with_kafka4())};
+    }
+    if (!version.empty()) return {};
     return Error{Errc::kUnsupported,
                  fmt::format("the broker's jars are not in {}; run 'walrus-harness fetch kafka' or "
                              "scripts/setup.sh --with-kafka",
@@ -161,24 +192,28 @@ std::vector<std::string> walrusd_command(const KafkaOptions& options, const Serv
             fmt::format("{}", fmt::join(disks.begin() + 1, disks.end(), ","));
     }
     if (options.racks > 0) flags["rack"] = rack_name(options, spec);
-    if (options.tls) {
-        const std::string certificate = options.tls_directory + kCertificateFile;
-        const std::string key = options.tls_directory + kKeyFile;
-        flags.insert({{"client-tls", "required"},
-                      {"client-tls-cert", certificate},
-                      {"client-tls-key", key}});
-        // Kafka replicates through its client listener, so its replication is encrypted too.
-        if (!spec.members.empty()) {
-            flags.insert({{"peer-tls-cert", certificate},
-                          {"peer-tls-key", key},
-                          {"peer-tls-ca", certificate}});
-        }
-    }
-    for (const auto& [name, value] : options.broker_overrides) flags[as_flag_name(name)] = value;
+    if (options.security.authenticates() && !spec.members.empty() &&
+        has_cluster_secret_setting(options))
+        flags["cluster-secret-file"] = options.security.cluster_secret_file();
+    for (const auto& [name, value] : configured_flags(options, spec)) flags[name] = value;
     for (const auto& [name, value] : flags) command.push_back(fmt::format("--{}={}", name, value));
     for (const std::string& flag : entry_flags(spec)) command.push_back(flag);
     command.insert(command.end(), options.arguments.begin(), options.arguments.end());
     return command;
+}
+
+AdminEndpoint walrusd_admin_endpoint(const KafkaOptions& options, const ServerSpec& spec) {
+    harness::Settings flags = configured_flags(options, spec);
+    AdminEndpoint admin{
+        .url = fmt::format("{}://{}", flags["admin-tls-only"] == "true" ? "https" : "http",
+                           address_text(spec.place.host, spec.ports.admin)),
+        .token_file = options.admin_token_file,
+        .host_token_file = fmt::format("{}/{}{}", spec.data, client::kHostTokenFilePrefix, spec.id),
+        .tls_properties = admin_properties(options)};
+    // The broker takes a relative path from its working directory.
+    if (admin.token_file.empty() && !flags["admin-token-file"].empty())
+        admin.token_file = fs::path(spec.directory) / flags["admin-token-file"];
+    return admin;
 }
 
 std::string server_data_directory(Brand brand, const std::string& directory) {
@@ -244,19 +279,10 @@ std::string kafka_server_properties(const ServerSpec& spec) {
 }
 
 std::string kafka_server_overrides(const KafkaOptions& options) {
+    harness::Settings properties = options.broker_overrides;
+    properties.merge(options.security.kafka_broker_properties());
     std::string text;
-    if (options.tls) {
-        // The listener keeps its name, so that the other properties need not change.
-        text = fmt::format(
-            "listener.security.protocol.map=PLAINTEXT:SSL,CONTROLLER:PLAINTEXT\n"
-            "inter.broker.listener.name=PLAINTEXT\n"
-            "ssl.keystore.type=PEM\n"
-            "ssl.keystore.location={0}{1}\n"
-            "ssl.truststore.type=PEM\n"
-            "ssl.truststore.location={0}{2}\n",
-            options.tls_directory, kKeyStoreFile, kCertificateFile);
-    }
-    for (const auto& [name, value] : options.broker_overrides) {
+    for (const auto& [name, value] : properties) {
         text += name + "=";
         for (const char c : value)
             text += c == '\n' ? "\\n" : c == '\\' ? "\\\\" : std::string(1, c);

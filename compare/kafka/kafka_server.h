@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string>
 
+#include "compare/kafka/admin_api.h"
 #include "compare/kafka/server_spec.h"
 #include "harness/launch/node_group.h"
 
@@ -24,8 +25,8 @@ std::string server_data_directory(Brand brand, const std::string& directory);
 
 // Text of the broker's configuration files.
 std::string kafka_server_properties(const ServerSpec& spec);
-// Returns the lines for TLS and for the settings broker.*.  They follow, and so override, those of
-// kafka_server_properties().
+// Returns the lines for security and for the settings broker.*.  They follow, and so override,
+// those of kafka_server_properties().
 std::string kafka_server_overrides(const KafkaOptions& options);
 std::string kafka_log4j_properties();
 // 16 random bytes as Kafka writes them: base64 for URLs, without padding.
@@ -41,6 +42,8 @@ std::uint64_t installed_bytes(Brand brand, const KafkaOptions& options);
 
 // The command line of walrusd, without the words of its place.
 std::vector<std::string> walrusd_command(const KafkaOptions& options, const ServerSpec& spec);
+// Returns how to reach the admin API of a walrusd that was started with that command line.
+AdminEndpoint walrusd_admin_endpoint(const KafkaOptions& options, const ServerSpec& spec);
 // The "kafka" port in the line with which walrusd says that it is ready; 0: none yet.
 std::uint16_t walrusd_kafka_port(const std::string& output);
 

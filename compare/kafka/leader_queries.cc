@@ -1,12 +1,11 @@
 #include "compare/kafka/leader_queries.h"
 
 #include <fmt/format.h>
-#include <httplib.h>
 
 #include <map>
 #include <nlohmann/json.hpp>
 
-#include "compare/kafka/server_certificate.h"
+#include "compare/kafka/properties/tls_settings.h"
 #include "walrus/client/kafka_link.h"
 #include "walrus/protocol/kafka/cluster_messages.h"
 #include "walrus/protocol/kafka/layout_messages.h"
@@ -16,7 +15,7 @@ namespace {
 
 namespace kafka_wire = protocol::kafka;
 
-constexpr std::uint32_t kLeaderQueryTimeoutS = 2;
+constexpr std::uint32_t kLeaderQueryTimeoutMs = 2'000;
 
 // The key is the partition's name in the admin API of walrusd.
 using LeadersByName = std::map<std::string, harness::PartitionLeader>;
@@ -25,13 +24,18 @@ std::string admin_partition_name(const std::string& topic, std::int64_t partitio
     return partition == 0 ? topic : fmt::format("{}/{}", topic, partition);
 }
 
-bool read_walrusd_leaders(const ServerSpec& spec, harness::LeadershipView& view,
+Result<client::KafkaLink> connect_for_query(const std::string& host, std::uint16_t port,
+                                            harness::Settings properties) {
+    WALRUS_RETURN_IF_ERROR(take_tls_settings(properties));
+    return client::KafkaLink::connect({host, port},
+                                      {.timeout_ms = kLeaderQueryTimeoutMs,
+                                       .properties = {properties.begin(), properties.end()}});
+}
+
+bool read_walrusd_leaders(const AdminEndpoint& admin, harness::LeadershipView& view,
                           LeadersByName& leaders) {
-    httplib::Client http(spec.place.host, spec.ports.admin);
-    http.set_connection_timeout(kLeaderQueryTimeoutS);
-    http.set_read_timeout(kLeaderQueryTimeoutS);
     const auto get = [&](const char* path) {
-        const auto response = http.Get(path);
+        const auto response = admin_get(admin, path, kLeaderQueryTimeoutMs);
         return response ? nlohmann::json::parse(response->body) : nlohmann::json();
     };
     try {
@@ -54,9 +58,7 @@ bool read_walrusd_leaders(const ServerSpec& spec, harness::LeadershipView& view,
 bool read_kafka_leaders(const KafkaOptions& options, const ServerSpec& spec,
                         harness::LeadershipView& view, LeadersByName& leaders) {
     constexpr std::int16_t kVersionWithLeaderEpochs = 7;
-    client::KafkaOptions connection{.timeout_ms = kLeaderQueryTimeoutS * 1000};
-    if (options.tls) connection.tls.emplace().authority = options.tls_directory + kCertificateFile;
-    auto link = client::KafkaLink::connect({spec.place.host, spec.ports.clients}, connection);
+    auto link = connect_for_query(spec.place.host, spec.ports.clients, admin_properties(options));
     if (!link) return false;
     const auto metadata = link->ask<kafka_wire::MetadataResponse>(kafka_wire::MetadataRequest{},
                                                                   kVersionWithLeaderEpochs);
@@ -68,7 +70,7 @@ bool read_kafka_leaders(const KafkaOptions& options, const ServerSpec& spec,
         }
     }
     view.broker = spec.id;
-    view.controller_epoch = query_active_controller_epoch(spec);
+    view.controller_epoch = query_active_controller_epoch(options.security, spec);
     return true;
 }
 
@@ -76,12 +78,13 @@ bool read_kafka_leaders(const KafkaOptions& options, const ServerSpec& spec,
 
 std::optional<harness::LeadershipView> query_leadership(const ServerKind& kind,
                                                         const ServerSpec& spec,
+                                                        const AdminEndpoint& admin,
                                                         const std::vector<std::string>& topics,
                                                         std::uint32_t partitions) {
     harness::LeadershipView view{.replication = kind.options.replication};
     LeadersByName leaders;
     const bool has_responded = kind.brand == Brand::kWalrusd
-                                   ? read_walrusd_leaders(spec, view, leaders)
+                                   ? read_walrusd_leaders(admin, view, leaders)
                                    : read_kafka_leaders(kind.options, spec, view, leaders);
     if (!has_responded) return std::nullopt;
     for (const std::string& topic : topics) {
@@ -92,9 +95,10 @@ std::optional<harness::LeadershipView> query_leadership(const ServerKind& kind,
     return view;
 }
 
-std::optional<std::uint64_t> query_active_controller_epoch(const ServerSpec& spec) {
-    auto link = client::KafkaLink::connect({spec.place.host, spec.ports.controller},
-                                           {.timeout_ms = kLeaderQueryTimeoutS * 1000});
+std::optional<std::uint64_t> query_active_controller_epoch(const Security& security,
+                                                           const ServerSpec& spec) {
+    auto link = connect_for_query(spec.place.host, spec.ports.controller,
+                                  security.kafka_controller_properties());
     if (!link) return std::nullopt;
     kafka_wire::DescribeQuorumRequest request;
     request.topics.push_back({.name = "__cluster_metadata", .partitions = {{.index = 0}}});

@@ -1,21 +1,19 @@
 #include "compare/kafka/request_steps.h"
 
 #include <fmt/format.h>
-#include <httplib.h>
 
 #include <nlohmann/json.hpp>
-#include <sstream>
 
 namespace walrus::compare {
 
-std::vector<std::string> ask_traces(const std::string& admins, bool stops) {
+Result<std::vector<std::string>> ask_traces(const std::vector<AdminEndpoint>& admins, bool stops) {
+    constexpr std::uint64_t kTraceTimeoutMs = 5'000;
     std::vector<std::string> traces;
-    std::istringstream words(admins);
-    for (std::string address; words >> address;) {
-        httplib::Client client("http://" + address);
-        client.set_connection_timeout(2);
-        const auto answer = client.Get(stops ? "/v1/trace?limit=200&stop=1" : "/v1/trace");
-        if (answer && answer->status == 200) traces.push_back(answer->body);
+    for (const AdminEndpoint& admin : admins) {
+        auto answer =
+            admin_get(admin, stops ? "/v1/trace?limit=200&stop=1" : "/v1/trace", kTraceTimeoutMs);
+        if (!answer && is_admin_rejection(answer.error())) return answer.error();
+        if (answer && answer->is_ok()) traces.push_back(std::move(answer->body));
     }
     return traces;
 }

@@ -4,11 +4,13 @@
 #include <string>
 #include <vector>
 
+#include "compare/kafka/admin_api.h"
+
 namespace walrus::compare {
 
-// The documents of those servers that answer; `admins`: "host:port", with spaces between them.
-// They watch from now on, or no more.
-std::vector<std::string> ask_traces(const std::string& admins, bool stops);
+// Returns the traces of the brokers that respond.  The brokers trace from now on, or with `stops`
+// no more.  Fails if a broker rejects the credentials.
+Result<std::vector<std::string>> ask_traces(const std::vector<AdminEndpoint>& admins, bool stops);
 
 // The share of each step in the time of all their batches; "": there are none.
 std::string step_shares(const std::vector<std::string>& traces);

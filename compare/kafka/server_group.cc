@@ -9,8 +9,9 @@
 #include <utility>
 
 #include "compare/kafka/cluster_view.h"
+#include "compare/kafka/connection_check.h"
 #include "compare/kafka/leader_queries.h"
-#include "compare/kafka/server_certificate.h"
+#include "compare/kafka/security/anonymous_check.h"
 #include "compare/kafka/wait_until.h"
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/process_tree.h"
@@ -21,6 +22,7 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr std::uint64_t kCompareMs = 60'000;
+constexpr std::uint64_t kSecurityRecheckMs = 2'000;
 constexpr std::uint32_t kStartAttempts = 3;  // Somebody else may take a free port first.
 
 // A cluster's members know each other by their ports: they are the same when it is opened again.
@@ -63,7 +65,9 @@ Result<std::unique_ptr<ServerGroup>> ServerGroup::start(const GroupPlan& plan,
                                                         harness::NodeGroup& nodes) {
     WALRUS_RETURN_IF_ERROR(check_parts(plan.kind.brand, plan.kind.parts, plan.kind.options));
     std::unique_ptr<ServerGroup> group(new ServerGroup(plan.kind, nodes));
+    group->initial_settings_ = plan.settings;
     group->settings_.assign(plan.servers, plan.settings);
+    group->admins_.resize(plan.servers);
     for (std::uint32_t attempt = 1;; ++attempt) {
         WALRUS_RETURN_IF_ERROR(group->lay_out(plan));
         const Status started = group->start_all();
@@ -89,15 +93,6 @@ Status ServerGroup::lay_out(const GroupPlan& plan) {
         spec.data = spec.data_directories().front();
         fs::create_directories(spec.directory, error);
         servers_.push_back(std::move(spec));
-    }
-    if (kind_.options.tls) {
-        std::vector<std::string> hosts;
-        for (const ServerSpec& spec : servers_) {
-            const harness::NodePlace& place = spec.place;
-            hosts.push_back("IP:" + place.host);
-            if (!place.hostname.empty()) hosts.push_back("DNS:" + place.hostname);
-        }
-        WALRUS_RETURN_IF_ERROR(make_server_certificate(kind_.options.tls_directory, hosts));
     }
     return give_ports();
 }
@@ -139,13 +134,48 @@ Status ServerGroup::start_all() {
     }
     for (std::uint32_t i = 0; i < count(); ++i)
         WALRUS_RETURN_IF_ERROR(nodes_.wait_ready(i, timeout_ms));
-    if (count() == 1) return {};
-    const auto brokers = await_cluster(kind_.options, nodes_, [&](std::uint32_t node) {
-        if (kind_.brand == Brand::kKafka) return true;
-        const auto voters = ask_voters(servers_[node].place.host, servers_[node].ports.admin);
-        return voters && voters->size() >= std::min<std::size_t>(count(), kWalrusVoters);
-    });
-    return brokers ? Status() : brokers.error();
+    WALRUS_RETURN_IF_ERROR(check_login());
+    if (count() == 1 && !security_claims(kind_).any()) return {};
+    WALRUS_RETURN_IF_ERROR(await_cluster(kind_.options, nodes_, [&](std::uint32_t node) {
+        return kind_.brand == Brand::kKafka ? Status() : check_admin_api(node);
+    }));
+    // Each broker has just served the harness, so a failure now is a rejection.
+    for (const ServerSpec& spec : servers_)
+        WALRUS_RETURN_IF_ERROR(check_rejects_anonymous(kind_, spec, timeout_ms));
+    return {};
+}
+
+Status ServerGroup::check_login() const {
+    // Kafka listens before it serves, so its first failures prove nothing.
+    if (kind_.brand == Brand::kKafka) return {};
+    harness::Settings properties = admin_properties(kind_.options);
+    if (!security_claims(kind_).any() && !properties.contains("security.protocol")) return {};
+    properties["bootstrap.servers"] = nodes_.addresses();
+    const Status connected = check_connection(properties);
+    WALRUS_RETURN_IF_ERROR(nodes_.check_alive());
+    return connected ? connected : Error{Errc::kInvalidArgument, connected.error().message};
+}
+
+Status ServerGroup::check_admin_api(std::uint32_t node) const {
+    const auto voters = ask_voters(admin_of(node));
+    if (!voters) return voters.error();
+    if (voters->size() >= std::min<std::size_t>(count(), kWalrusVoters)) return {};
+    return Error{Errc::kBusy, "the metadata quorum is incomplete"};
+}
+
+Status ServerGroup::wait_ready(std::uint32_t node, std::uint64_t timeout_ms) {
+    WALRUS_RETURN_IF_ERROR(nodes_.wait_ready(node, timeout_ms));
+    if (settings_[node] == initial_settings_) return {};
+    // A fault may have cut the broker off, so only a served request counts.
+    Status checked = check_rejects_anonymous(kind_, servers_[node], kSecurityRecheckMs);
+    const std::lock_guard lock(mutex_);
+    if (!checked && checked.error().code == Errc::kInvalidArgument) security_ = std::move(checked);
+    return {};
+}
+
+Status ServerGroup::check_security() const {
+    const std::lock_guard lock(mutex_);
+    return security_;
 }
 
 bool ServerGroup::has_data(std::uint32_t node) const {
@@ -162,7 +192,7 @@ bool ServerGroup::runs(std::uint32_t node) const {
 }
 
 std::uint32_t ServerGroup::id_of(std::uint32_t node) const {
-    const std::lock_guard lock(ids_mutex_);
+    const std::lock_guard lock(mutex_);
     return servers_[node].id;
 }
 
@@ -189,17 +219,19 @@ RoleHints ServerGroup::role_hints() const {
     hints.controller_names_itself = kind_.brand == Brand::kWalrusd;
     if (hints.controller_names_itself) return hints;
     hints.is_controller = [this](std::uint32_t node) {
-        return query_active_controller_epoch(servers_[node]).has_value();
+        return query_active_controller_epoch(kind_.options.security, servers_[node]).has_value();
     };
     return hints;
 }
 
-std::string ServerGroup::admins() const {
-    std::string all;
-    for (const ServerSpec& spec : servers_)
-        if (kind_.brand == Brand::kWalrusd)
-            all += fmt::format("{}:{} ", spec.place.host, spec.ports.admin);
-    return all;
+std::vector<AdminEndpoint> ServerGroup::admins() const {
+    const std::lock_guard lock(mutex_);
+    return kind_.brand == Brand::kWalrusd ? admins_ : std::vector<AdminEndpoint>();
+}
+
+AdminEndpoint ServerGroup::admin_of(std::uint32_t node) const {
+    const std::lock_guard lock(mutex_);
+    return admins_[node];
 }
 
 Status ServerGroup::restart(std::uint32_t node) {
@@ -219,7 +251,11 @@ Status ServerGroup::change_settings(std::uint32_t node, const harness::Settings&
 Status ServerGroup::launch(std::uint32_t node, const std::vector<std::string>& extra_arguments) {
     auto options = parse_kafka_options(kind_.brand, kind_.parts, settings_[node]);
     if (!options) return std::move(options).error();
-    options->tls_directory = kind_.options.tls_directory;
+    options->security = kind_.options.security;
+    if (kind_.brand == Brand::kWalrusd) {
+        const std::lock_guard lock(mutex_);
+        admins_[node] = walrusd_admin_endpoint(*options, servers_[node]);
+    }
     std::ranges::copy(extra_arguments, std::back_inserter(options->arguments));
     auto prepared = prepare_broker({kind_.brand, kind_.parts, *options}, servers_[node], node);
     if (!prepared) return std::move(prepared).error();
@@ -258,23 +294,20 @@ Result<harness::CopyComparison> ServerGroup::compare_copies() {
 }
 
 Status ServerGroup::await_may_stop(std::uint32_t node, std::uint64_t timeout_ms) {
-    const ServerSpec& spec = servers_[node];
     Status answer;
     wait_until(timeout_ms * 1'000'000, [&] {
-        answer = ask_may_stop(spec.place.host, spec.ports.admin);
+        answer = ask_may_stop(admin_of(node));
         return answer.has_value();
     });
     return answer ? answer : Error{Errc::kTimeout, answer.error().message};
 }
 
 std::string ServerGroup::metrics(std::uint32_t node) const {
-    const ServerSpec& spec = servers_[node];
-    return ask_metrics(spec.place.host, spec.ports.admin);
+    return ask_metrics(admin_of(node));
 }
 
 Status ServerGroup::take_checkpoint(std::uint32_t node, std::uint64_t timeout_ms) const {
-    const ServerSpec& spec = servers_[node];
-    return ask_for_checkpoint(spec.place.host, spec.ports.admin, timeout_ms);
+    return ask_for_checkpoint(admin_of(node), timeout_ms);
 }
 
 Status ServerGroup::start_restore(std::uint32_t node) {
@@ -284,7 +317,7 @@ Status ServerGroup::start_restore(std::uint32_t node) {
 
 std::optional<harness::LeadershipView> ServerGroup::leadership(
     std::uint32_t node, const std::vector<std::string>& topics, std::uint32_t partitions) const {
-    return query_leadership(kind_, servers_[node], topics, partitions);
+    return query_leadership(kind_, servers_[node], admin_of(node), topics, partitions);
 }
 
 Status ServerGroup::stop(std::uint64_t timeout_ms) {

@@ -34,11 +34,18 @@ public:
                                                       harness::NodeGroup& nodes);
 
     std::uint32_t count() const { return static_cast<std::uint32_t>(servers_.size()); }
-    std::string admins() const;  // As KafkaOptions has them.
+    // Returns the admin APIs of the brokers.  Kafka has none.
+    std::vector<AdminEndpoint> admins() const;
 
     // Starts a broker again with the flags that its data requires.
     Status restart(std::uint32_t node) override;
     Status change_settings(std::uint32_t node, const harness::Settings& changes) override;
+    // Implements harness::Nodes::wait_ready().  After a start with changed settings, it also checks
+    // the security of the broker, for check_security().
+    Status wait_ready(std::uint32_t node, std::uint64_t timeout_ms);
+    // Fails if a broker with changed settings has served a client that the run's security excludes.
+    // Any thread may call it.
+    Status check_security() const;
     RoleHints role_hints() const;
 
     // As harness::Nodes has it.
@@ -69,11 +76,17 @@ private:
     Status lay_out(const GroupPlan& plan);
     Status give_ports();
     Status start_all();
+    // Checks that the ready brokers accept the client's credentials, if the run has any security.
+    Status check_login() const;
+    // Fails unless the admin API of a ready walrusd responds, and lists a full metadata quorum.
+    Status check_admin_api(std::uint32_t node) const;
     bool has_data(std::uint32_t node) const;
     // Returns true if the node's process exists.  Any thread may call it.
     bool runs(std::uint32_t node) const;
     // Returns the node's present broker id.  Any thread may call it.
     std::uint32_t id_of(std::uint32_t node) const;
+    // Returns the admin API of a node that has been started.  Any thread may call it.
+    AdminEndpoint admin_of(std::uint32_t node) const;
     void choose_entry(std::uint32_t node);
     // Starts the node with its own settings, and with `extra_arguments` for this start only.
     Status launch(std::uint32_t node, const std::vector<std::string>& extra_arguments = {});
@@ -82,7 +95,10 @@ private:
     harness::NodeGroup& nodes_;
     // The places and ports never change after start(), so any thread may read them.
     std::vector<ServerSpec> servers_;
-    mutable std::mutex ids_mutex_;             // It is held while an id in servers_ changes.
+    mutable std::mutex mutex_;  // It guards the ids in servers_, admins_ and security_.
+    std::vector<AdminEndpoint> admins_;
+    Status security_;
+    harness::Settings initial_settings_;
     std::vector<harness::Settings> settings_;  // Each node's settings, with its changes.
     std::uint32_t last_id_ = 0;                // The largest that any of them ever had.
     // The node that carried out the last removal, and so reaches a controller.

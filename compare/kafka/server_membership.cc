@@ -26,8 +26,7 @@ Result<std::string> ServerGroup::remove(std::uint32_t node) {
     const bool removed = wait_until(kRemoveNs, [&] {
         for (std::uint32_t other = 0; other < count(); ++other) {
             if (other == node || !runs(other)) continue;
-            const ServerSpec& spec = servers_[other];
-            answer = ask_operation(spec.place.host, spec.ports.admin, path);
+            answer = ask_operation(admin_of(other), path);
             if (!answer) continue;
             helper_ = other;
             return true;
@@ -53,7 +52,7 @@ Result<std::string> ServerGroup::join(std::uint32_t node) {
         if (error) return Error{Errc::kIo, fmt::format("empty {}: {}", data, error.message())};
     }
     {
-        const std::lock_guard lock(ids_mutex_);
+        const std::lock_guard lock(mutex_);
         spec.id = ++last_id_;  // Ids are never used again.
     }
     choose_entry(node);
@@ -63,11 +62,10 @@ Result<std::string> ServerGroup::join(std::uint32_t node) {
 }
 
 Result<std::string> ServerGroup::await_whole(std::uint32_t node, std::uint64_t timeout_ms) {
-    const ServerSpec& spec = servers_[node];
     const std::uint32_t id = id_of(node);
     Result<std::string> missing = std::string("no broker was queried");
     const bool whole = wait_until(timeout_ms * 1'000'000, [&] {
-        missing = ask_what_is_missing(spec.place.host, spec.ports.admin, id);
+        missing = ask_what_is_missing(admin_of(node), id);
         return missing && missing->empty();
     });
     if (whole) return fmt::format("node {} is a voter, and every segment is fully replicated", id);

@@ -9,6 +9,8 @@
 namespace walrus::harness {
 
 inline constexpr std::string_view kMaskedSecret = "[hidden]";
+// A driver keeps the keys and passwords that it creates in this directory, below its own.
+inline constexpr const char* kCredentialsDirectory = "credentials";
 
 // Returns true if a setting or client property of this name holds a secret.
 bool is_secret(std::string_view name);

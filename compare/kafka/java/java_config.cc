@@ -5,7 +5,6 @@
 #include <string_view>
 
 #include "compare/kafka/properties/properties_file.h"
-#include "compare/kafka/server_certificate.h"
 #include "harness/driver/file_descriptor.h"
 
 namespace walrus::compare {
@@ -43,11 +42,7 @@ Settings with_common_java_config(Settings config, const KafkaOptions& options) {
     config.insert({{"bootstrap.servers", options.address},
                    {"send.buffer.bytes", "-1"},
                    {"receive.buffer.bytes", "-1"}});
-    if (options.tls) {
-        config.insert({{"security.protocol", "SSL"},
-                       {"ssl.truststore.type", "PEM"},
-                       {"ssl.truststore.location", options.tls_directory + kCertificateFile}});
-    }
+    config.merge(options.security.java_properties());
     return config;
 }
 
