@@ -27,8 +27,7 @@ Result<std::string> ServerGroup::remove(std::uint32_t node) {
     const bool removed = wait_until(kRemoveNs, [&] {
         for (std::uint32_t other = 0; other < count(); ++other) {
             if (other == node || !runs(other)) continue;
-            const ServerSpec& spec = servers_[other];
-            answer = ask_operation(spec.place.host, spec.ports.admin, path);
+            answer = ask_operation(admin_of(other), path);
             if (!answer) continue;
             helper_ = other;
             return true;
@@ -47,8 +46,7 @@ bool ServerGroup::is_leaving(std::uint32_t node) const {
     for (std::uint32_t i = 0; i < count(); ++i) {
         const std::uint32_t asked = (node + 1 + i) % count();
         if (!runs(asked) || harness::process_state(nodes_.facts(asked).pid) == 'T') continue;
-        const auto state =
-            ask_broker_state(servers_[asked].place.host, servers_[asked].ports.admin, id_of(node));
+        const auto state = ask_broker_state(admin_of(asked), id_of(node));
         if (state) return *state == "draining";
     }
     return false;
@@ -65,7 +63,7 @@ Result<std::string> ServerGroup::join(std::uint32_t node) {
         if (error) return Error{Errc::kIo, fmt::format("empty {}: {}", data, error.message())};
     }
     {
-        const std::lock_guard lock(ids_mutex_);
+        const std::lock_guard lock(mutex_);
         spec.id = ++last_id_;  // Ids are never used again.
     }
     choose_entry(node);
@@ -75,11 +73,10 @@ Result<std::string> ServerGroup::join(std::uint32_t node) {
 }
 
 Result<std::string> ServerGroup::await_whole(std::uint32_t node, std::uint64_t timeout_ms) {
-    const ServerSpec& spec = servers_[node];
     const std::uint32_t id = id_of(node);
     Result<std::string> missing = std::string("no broker was queried");
     const bool whole = wait_until(timeout_ms * 1'000'000, [&] {
-        missing = ask_what_is_missing(spec.place.host, spec.ports.admin, id);
+        missing = ask_what_is_missing(admin_of(node), id);
         return missing && missing->empty();
     });
     if (whole) return fmt::format("node {} is a voter, and every segment is fully replicated", id);
