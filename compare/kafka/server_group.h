@@ -96,7 +96,7 @@ private:
     harness::NodeGroup& nodes_;
     // The places and ports never change after start(), so any thread may read them.
     std::vector<ServerSpec> servers_;
-    mutable std::mutex mutex_;  // It guards the ids in servers_, admins_ and security_.
+    mutable std::mutex mutex_;  // It guards the ids in servers_, settings_, admins_ and security_.
     std::vector<AdminEndpoint> admins_;
     Status security_;
     harness::Settings initial_settings_;

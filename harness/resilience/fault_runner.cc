@@ -18,8 +18,14 @@ namespace {
 // How long the nodes run with stalled syncs before all of them lose power.
 constexpr std::uint64_t kSyncStallNs = 100'000'000;
 constexpr std::uint64_t kPollNs = 5'000'000;
-// How late a timed step may begin, unless the scenario has a timeout multiplier.
-constexpr std::uint64_t kMaxLateNs = 3'000'000'000;
+
+// Returns how late a timed step may begin, unless the scenario has a timeout multiplier.
+std::uint64_t max_late_ns(const FaultPlan& plan) {
+    // The search for a role waits for each unreachable node, and for an election.
+    const bool searches_role =
+        plan.has_target && (plan.except || (plan.nodes.empty() && plan.target != Role::kAll));
+    return searches_role ? 10'000'000'000 : 3'000'000'000;
+}
 
 // Returns true if the fault must stop the node or use its files, which a hung disk prevents.
 bool needs_working_disk(FaultKind kind) {
@@ -178,10 +184,11 @@ void FaultRunner::run_step(const FaultPlan& plan, const StepTurn& turn) {
     Repetition step{
         .plan = plan,
         .turn = turn,
-        .timing = {.postponed_ns = turn.postponed_ns,
-                   .late_ns = plan.is_timed() ? now_ns - std::min(now_ns, turn.due_ns) : 0,
-                   .max_late_ns = kMaxLateNs * parts_.request.scenario.check.timeout_multiplier,
-                   .during = plan.during}};
+        .timing = {
+            .postponed_ns = turn.postponed_ns,
+            .late_ns = plan.is_timed() ? now_ns - std::min(now_ns, turn.due_ns) : 0,
+            .max_late_ns = max_late_ns(plan) * parts_.request.scenario.check.timeout_multiplier,
+            .during = plan.during}};
     if (!plan.in_turn) return inject(step, *targets);
     for (const Target& target : *targets) {
         if (target.node && is_gone_[*target.node]) continue;  // Another step has removed it.
