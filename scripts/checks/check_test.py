@@ -24,7 +24,7 @@ def kinds_in(path):
 def files_in(path):
     scenario = tomllib.loads(path.read_text())
     lists = [table.get("scenarios", []) for table in (scenario, *scenario.get("variant", []))]
-    return {(path.parent / name).resolve() for name in sum(lists, [])}
+    return {path, *((path.parent / name).resolve() for name in sum(lists, []))}
 
 
 class InClone(unittest.TestCase):
