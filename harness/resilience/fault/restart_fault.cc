@@ -60,7 +60,7 @@ public:
         return SignalFault::heal();
     }
     Result<std::string> await_healed() override {
-        const auto ready = SignalFault::await_healed();
+        auto ready = SignalFault::await_healed();
         if (!ready || plan_.changes.empty()) return ready;
         after_ = image_of(facts());
         return fmt::format("{}, and runs {}", *ready, fmt::join(after_.programs, " and "));
