@@ -5,7 +5,6 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <filesystem>
 #include <mutex>
 #include <optional>
 #include <utility>
@@ -62,26 +61,33 @@ public:
     Status open(const harness::OpenRequest& request, std::unique_ptr<harness::NodeGroup> started) {
         KafkaOptions& options = parts_.options;
         nodes_ = std::move(started);
+        starter_ = request.starter;
         if (nodes_ != nullptr) {
             auto brokers = await_cluster(options, *nodes_);
             if (!brokers) return std::move(brokers).error();
             initial_ports_ = *std::move(brokers);
         } else if (options.address.empty()) {
             nodes_ = std::make_unique<harness::NodeGroup>();
-            options.tls_directory = std::filesystem::absolute(request.directory);
+            WALRUS_RETURN_IF_ERROR(
+                options.security.create_credentials(request.directory, request.places));
             auto group = ServerGroup::start(
                 {.kind = {.brand = parts_.brand, .parts = machine_, .options = options},
                  .directory = request.directory,
+                 .settings = request.settings,
                  .servers = options.nodes,
                  .places = request.places},
                 *nodes_);
             if (!group) return std::move(group).error();
-            group_ = std::move(*group);
-            options.admins = group_->admins();
+            starter_ = group_ = std::move(*group);
         }
         if (nodes_ != nullptr) {
             options.address = nodes_->addresses();
             options.warmed_up = "none";
+        }
+        if (options.security.is_on() && options.security.credentials_directory().empty()) {
+            return Error{Errc::kInvalidArgument,
+                         "the setting security cannot apply to brokers that already run; with "
+                         "ending = \"keep\", set it on the [[system]]"};
         }
         if (is_external()) WALRUS_RETURN_IF_ERROR(check_connection(admin_properties(options)));
         auto admin = open_admin(admin_properties(options));
@@ -130,6 +136,7 @@ public:
         if (options.uses_java) config["java_client"] = kafka_version(options.libs);
         add("broker.", described(told_broker_config(*admin_)), config);
         config["librdkafka"] = rd_kafka_version_str();
+        if (options.security.is_on()) config["security"] = options.security.name();
         config["started_by"] = is_external() ? "the user" : "the harness";
         if (is_external()) config[harness::kExternalCluster] = parts_.options.address;
         // An external broker can compress records itself, whatever the producer does.
@@ -157,13 +164,18 @@ public:
         }
         const std::string& warmed_up = parts_.options.warmed_up;
         if (nodes_ != nullptr && !warmed_up.empty()) counters["warm_up"] = warmed_up;
+        if (!is_watched_) return counters;
+        const auto traces = ask_traces(admins(), true);
         const std::string steps =
-            is_watched_ ? step_shares(ask_traces(parts_.options.admins, true)) : "";
+            traces ? step_shares(*traces) : "no request traces: " + traces.error().message;
         if (!steps.empty()) counters[harness::kRequestSteps] = steps;
         return counters;
     }
 
-    void watch_steps() override { is_watched_ = !ask_traces(parts_.options.admins, false).empty(); }
+    void watch_steps() override {
+        const auto traces = ask_traces(admins(), false);
+        is_watched_ = !traces || !traces->empty();  // counters() reports a rejection.
+    }
 
     void note_warm_up(const std::string& outcome) override { parts_.options.warmed_up = outcome; }
     Status create_topics(std::uint32_t count) override { return create_topics(count, 1); }
@@ -213,11 +225,12 @@ public:
         Settings settings = {{"address", parts_.options.address},
                              {"replication", fmt::format("{}", parts_.options.replication)}};
         if (!parts_.options.warmed_up.empty()) settings["warmed_up"] = parts_.options.warmed_up;
-        if (!parts_.options.admins.empty()) settings["admins"] = parts_.options.admins;
+        settings.merge(admin_settings(admins()));
         if (!parts_.options.client_socket.empty()) {
             settings[harness::kClientSocket] = parts_.options.client_socket;
         }
-        if (parts_.options.tls) settings["tls_directory"] = parts_.options.tls_directory;
+        if (const Security& security = parts_.options.security; security.is_on())
+            settings["credentials_directory"] = security.credentials_directory();
         if (nodes_ != nullptr) settings["pid"] = fmt::format("{}", fmt::join(processes(), ","));
         return settings;
     }
@@ -225,6 +238,7 @@ public:
     harness::Nodes* nodes() override { return nodes_ == nullptr ? nullptr : this; }
 
     Status check_client() override {
+        if (group_ != nullptr) WALRUS_RETURN_IF_ERROR(group_->check_security());
         if (parts_.options.client_socket.empty()) return {};
         const auto link = HostLink::connect(parts_.options.client_socket);
         return link ? Status() : link.error();
@@ -242,10 +256,13 @@ private:
     harness::NodeFacts facts(std::uint32_t node) const override { return nodes_->facts(node); }
     Status start(std::uint32_t node) override {
         const std::lock_guard lock(processes_mutex_);
-        return group_ == nullptr ? nodes_->restart(node) : group_->restart(node);
+        return starter_->restart(node);
+    }
+    Status change_settings(std::uint32_t node, const Settings& changes) override {
+        return starter_->change_settings(node, changes);
     }
     Status wait_ready(std::uint32_t node, std::uint64_t timeout_ms) override {
-        return nodes_->wait_ready(node, timeout_ms);
+        return group_ ? group_->wait_ready(node, timeout_ms) : nodes_->wait_ready(node, timeout_ms);
     }
     std::optional<int> collected_status(std::uint32_t node) override {
         return nodes_->wait_status(node);
@@ -329,6 +346,10 @@ private:
         return config ? *config : Settings{{"unavailable", config.error().message}};
     }
 
+    std::vector<AdminEndpoint> admins() const {
+        return group_ != nullptr ? group_->admins() : admin_endpoints(parts_.options);
+    }
+
     std::string topic_name(std::uint32_t topic) const { return topics_->name(topic); }
 
     // Returns true if the harness did not start the brokers.  A server that the harness keeps
@@ -377,10 +398,11 @@ private:
     }
 
     Parts parts_;
-    const KafkaParts& machine_;                  // The driver's.
-    std::unique_ptr<harness::NodeGroup> nodes_;  // Null if another process started the brokers.
-    std::unique_ptr<ServerGroup> group_;         // Null unless the built-in launcher started them.
-    BrokerPorts initial_ports_;                  // Empty unless a driver file started them.
+    const KafkaParts& machine_;                      // The driver's.
+    std::unique_ptr<harness::NodeGroup> nodes_;      // Null if another process started the brokers.
+    std::shared_ptr<harness::NodeStarter> starter_;  // It is set whenever nodes_ is.
+    std::shared_ptr<ServerGroup> group_;  // Null unless the built-in launcher started them.
+    BrokerPorts initial_ports_;           // Empty unless a driver file started them.
     std::unique_ptr<KafkaAdmin> admin_;
     Settings producer_live_;
     std::optional<RunTopics> topics_;
@@ -422,9 +444,8 @@ public:
 
     Result<harness::Capabilities> capabilities(const Settings& settings,
                                                std::vector<Durability> offered) const override {
-        const auto options = parse_kafka_options(Brand::kOther, parts_, settings);
+        const auto options = installed_broker_options(Brand::kOther, parts_, settings);
         if (!options) return options.error();
-        WALRUS_RETURN_IF_ERROR(check_parts(Brand::kOther, parts_, *options));
         for (const Durability durability : offered) {
             if (class_of_acknowledgements(*options, durability) == durability) continue;
             return Error{
@@ -465,9 +486,8 @@ public:
     }
 
     Result<harness::Capabilities> capabilities(const Settings& settings) const override {
-        const auto options = parse_kafka_options(brand_, parts_, settings);
+        const auto options = installed_broker_options(brand_, parts_, settings);
         if (!options) return options.error();
-        WALRUS_RETURN_IF_ERROR(check_parts(brand_, parts_, *options));
         std::vector<Durability> durabilities = {Durability::kProcess, options->replication > 1
                                                                           ? Durability::kQuorumDisk
                                                                           : Durability::kDisk};
@@ -487,6 +507,13 @@ public:
     Result<std::unique_ptr<harness::System>> open(
         const harness::OpenRequest& request) const override {
         return open_kafka_system(brand_, parts_, request);
+    }
+
+    Status check_changes(const Settings& settings, const Settings& changes) const override {
+        const auto changed = changed_broker_settings(brand_, settings, changes);
+        if (!changed) return changed.error();
+        WALRUS_RETURN_IF_ERROR(capabilities(*changed));
+        return {};
     }
 
     Result<std::string> fetch(const std::string& version) const override {

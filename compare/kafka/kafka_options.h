@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "compare/kafka/properties/client_properties.h"
+#include "compare/kafka/security/security.h"
 #include "harness/driver/driver.h"
 
 namespace walrus::compare {
@@ -37,10 +38,10 @@ struct KafkaOptions {
     // The outcome of the warm-up.  It is empty if the harness did not start the brokers.
     std::string warmed_up;
     std::string admins;  // Of walrusd: "host:port" of its admin ports, with spaces between them.
+    std::string admin_token_file;
     harness::Settings broker_overrides;  // The settings broker.*, without that prefix.
     harness::Settings features;  // kKafka: the feature levels with which storage is formatted.
-    bool tls = false;
-    std::string tls_directory;  // Holds the certificate (server_certificate.h) if `tls` is set.
+    Security security;
 
     // Topics.
     std::string name_prefix;            // For the topics and groups that the driver creates.
@@ -83,6 +84,14 @@ struct KafkaParts {
 // kInvalidArgument: unknown settings and bad values.
 Result<KafkaOptions> parse_kafka_options(Brand brand, const KafkaParts& parts,
                                          const harness::Settings& settings);
+
+// Returns the settings of one started broker after `changes`.  Fails with kInvalidArgument for a
+// setting that does not belong to a single broker's process.
+Result<harness::Settings> changed_broker_settings(Brand brand, const harness::Settings& settings,
+                                                  const harness::Settings& changes);
+
+// Returns the name of the walrusd flag for a broker setting, such as "acl-file" for "acl_file".
+std::string as_flag_name(std::string setting);
 
 // Returns the replication factor for an external cluster of `brokers` brokers.  It is 3, or the
 // number of brokers if that is smaller.  The durability class "disk" means one replica.

@@ -2,7 +2,9 @@
 // and a harness::NodeGroup runs their processes.
 #pragma once
 
+#include <atomic>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <span>
 #include <string>
@@ -17,13 +19,14 @@ namespace walrus::compare {
 
 struct GroupPlan {
     ServerKind kind;
-    std::string directory;  // Fresh, or left by an earlier group of the same size.
+    std::string directory;       // Fresh, or left by an earlier group of the same size.
+    harness::Settings settings;  // The options of `kind` were parsed from them.
     std::uint32_t servers = 1;
     std::span<const harness::NodePlace> places = {};
 };
 
-// Used by the thread that started it; `nodes` and what `plan` refers to must outlive it.
-class ServerGroup final : public harness::Membership {
+// It follows the thread rule of harness::Nodes.  `nodes` and what `plan` refers to must outlive it.
+class ServerGroup final : public harness::Membership, public harness::NodeStarter {
 public:
     // Starts them and returns when all serve clients, as full members.  kTimeout, kClosed: one did
     // not come up.
@@ -31,10 +34,18 @@ public:
                                                       harness::NodeGroup& nodes);
 
     std::uint32_t count() const { return static_cast<std::uint32_t>(servers_.size()); }
-    std::string admins() const;  // As KafkaOptions has them.
+    // Returns the admin APIs of the brokers.  Kafka has none.
+    std::vector<AdminEndpoint> admins() const;
 
     // Starts a broker again with the flags that its data requires.
-    Status restart(std::uint32_t node);
+    Status restart(std::uint32_t node) override;
+    Status change_settings(std::uint32_t node, const harness::Settings& changes) override;
+    // Implements harness::Nodes::wait_ready().  After a start with changed settings, it also checks
+    // the security of the broker, for check_security().
+    Status wait_ready(std::uint32_t node, std::uint64_t timeout_ms);
+    // Fails if a broker with changed settings has served a client that the run's security excludes.
+    // Any thread may call it.
+    Status check_security() const;
     RoleHints role_hints() const;
 
     // As harness::Nodes has it.
@@ -43,6 +54,7 @@ public:
     // As harness::Membership has it; of clusters of walrusd.
     bool can_change_members() const { return kind_.brand == Brand::kWalrusd && count() > 1; }
     Result<std::string> remove(std::uint32_t node) override;
+    bool is_leaving(std::uint32_t node) const override;
     Result<std::string> join(std::uint32_t node) override;
     Result<std::string> await_whole(std::uint32_t node, std::uint64_t timeout_ms) override;
 
@@ -65,16 +77,33 @@ private:
     Status lay_out(const GroupPlan& plan);
     Status give_ports();
     Status start_all();
+    // Checks that the ready brokers accept the client's credentials, if the run has any security.
+    Status check_login() const;
+    // Fails unless the admin API of a ready walrusd responds, and lists a full metadata quorum.
+    Status check_admin_api(std::uint32_t node) const;
     bool has_data(std::uint32_t node) const;
-    bool runs(std::uint32_t node) { return node < nodes_.count() && nodes_.check_alive(node); }
+    // Returns true if the node's process exists.  Any thread may call it.
+    bool runs(std::uint32_t node) const;
+    // Returns the node's present broker id.  Any thread may call it.
+    std::uint32_t id_of(std::uint32_t node) const;
+    // Returns the admin API of a node that has been started.  Any thread may call it.
+    AdminEndpoint admin_of(std::uint32_t node) const;
     void choose_entry(std::uint32_t node);
-    Status launch(std::uint32_t node);
+    // Starts the node with its own settings, and with `extra_arguments` for this start only.
+    Status launch(std::uint32_t node, const std::vector<std::string>& extra_arguments = {});
 
     const ServerKind kind_;
     harness::NodeGroup& nodes_;
+    // The places and ports never change after start(), so any thread may read them.
     std::vector<ServerSpec> servers_;
-    std::uint32_t last_id_ = 0;  // The largest that any of them ever had.
-    std::uint32_t helper_ = 0;   // Who carried the last removal out, and so reaches a controller.
+    mutable std::mutex mutex_;  // It guards the ids in servers_, settings_, admins_ and security_.
+    std::vector<AdminEndpoint> admins_;
+    Status security_;
+    harness::Settings initial_settings_;
+    std::vector<harness::Settings> settings_;  // Each node's settings, with its changes.
+    std::uint32_t last_id_ = 0;                // The largest that any of them ever had.
+    // The node that carried out the last removal, and so reaches a controller.
+    std::atomic<std::uint32_t> helper_ = 0;
 };
 
 }  // namespace walrus::compare

@@ -11,6 +11,7 @@
 #include "harness/resilience/ending/checked_promises.h"
 #include "harness/resilience/history/loss_explanation.h"
 #include "harness/resilience/history/operation_checker.h"
+#include "harness/resilience/history/validity.h"
 #include "harness/resilience/judgement.h"
 
 namespace walrus::harness {
@@ -190,16 +191,43 @@ std::string anomalies_text(const ProofJudgement& judgement) {
     return text;
 }
 
+// Returns "0 failed", or "40 aborted on purpose, 0 failed".  `failed` is the number of appends that
+// were due in `span` and were not stored, for either reason.
+std::string failed_text(const History& history, std::uint64_t failed, TimeSpan span) {
+    std::uint64_t aborted = 0;
+    for (const AppendOp& append : history.appends) {
+        if (history.header.rules >= 5 && append.is_aborted() && span.contains(append.due_ns))
+            ++aborted;
+    }
+    if (aborted == 0) return format_count(failed) + " failed";
+    return fmt::format("{} aborted on purpose, {} failed", format_count(aborted),
+                       format_count(failed - aborted));
+}
+
+// Returns what is notable about the start of a fault, such as ` during "drain"`.
+std::string timing_text(const FaultTiming& timing) {
+    constexpr std::uint64_t kNotableNs = 500'000'000;
+    std::string text = timing.during.empty() ? "" : fmt::format(" during \"{}\"", timing.during);
+    if (timing.postponed_ns >= kNotableNs) {
+        text += fmt::format(" (postponed by {} until earlier steps had ended)",
+                            format_duration(timing.postponed_ns));
+    }
+    if (timing.late_ns >= kNotableNs)
+        text += fmt::format(" ({} late)", format_duration(timing.late_ns));
+    return text;
+}
+
 // Returns one line for each fault.
 std::string faults_text(const History& history, const ProofJudgement& judgement) {
     std::string text;
     for (const FaultFigures& figures : judgement.recovery.faults) {
         const FaultRecord& fault = history.faults[figures.id];
         text += fmt::format(
-            "  fault {}: {} of {}: lasted {}, first ack {}, recovered {}; {} of {} appends during "
+            "  fault {}: {} of {}{}: lasted {}, first ack {}, recovered {}; {} of {} appends "
+            "during "
             "the fault were acknowledged\n",
-            fault.id, fault.kind, fault.node, format_duration(figures.down_ns),
-            time_after(figures.first_ack_ns, "injection"),
+            fault.id, fault.kind, fault.node, timing_text(fault.timing),
+            format_duration(figures.down_ns), time_after(figures.first_ack_ns, "injection"),
             time_after(figures.recovered_ns, "healing began"), format_count(figures.acknowledged),
             format_count(figures.attempts));
     }
@@ -243,6 +271,11 @@ json judgement_json(const History& history, const ProofJudgement& judgement) {
                           {"healing_ns", fault.healing_ns},
                           {"healed_ns", fault.healed_ns},
                           {"what", fault.what}});
+        if (is_unproved(history, fault)) faults.back()["not_proved"] = fault.doubt;
+        if (fault.timing.hit_ns == 0) continue;
+        faults.back().update({{"during", fault.timing.during},
+                              {"postponed_ns", fault.timing.postponed_ns},
+                              {"late_ns", fault.timing.late_ns}});
     }
     json document = {{"system", history.header.system},
                      {"version", history.header.version},
@@ -274,6 +307,16 @@ json judgement_json(const History& history, const ProofJudgement& judgement) {
     return document;
 }
 
+std::vector<std::string> unproved_effects(const History& history) {
+    std::vector<std::string> sentences;
+    for (const FaultRecord& fault : history.faults) {
+        if (fault.needs_evidence || !is_unproved(history, fault)) continue;
+        sentences.push_back(fmt::format("not proved: an effect of fault {} ({} of {}): {}",
+                                        fault.id, fault.kind, fault.node, fault.doubt));
+    }
+    return sentences;
+}
+
 std::string judgement_text(const History& history, const ProofJudgement& judgement) {
     const HistoryVerdict& verdict = judgement.verdict;
     std::string text = fmt::format("{} / {}: {}\n", history.header.scenario, history.header.system,
@@ -289,15 +332,16 @@ std::string judgement_text(const History& history, const ProofJudgement& judgeme
         text += fmt::format("  network: {}\n", history.header.network);
     }
     text += fmt::format(
-        "  records: {} acknowledged, {} failed, {} with unknown outcome ({} of those stored), {} "
+        "  records: {} acknowledged, {}, {} with unknown outcome ({} of those stored), {} "
         "in the log\n",
-        format_count(verdict.acknowledged), format_count(verdict.failed),
+        format_count(verdict.acknowledged), failed_text(history, verdict.failed, {0, UINT64_MAX}),
         format_count(verdict.unknown), format_count(verdict.unknown_found),
         format_count(verdict.in_log));
     text += anomalies_text(judgement);
     text += missing_offsets_text(history, verdict) + refusal_text(history, judgement);
     if (verdict.found().empty()) text += "  anomalies: none\n";
     text += promises_text(history, verdict);
+    for (const std::string& sentence : unproved_effects(history)) text += "  " + sentence + "\n";
     if (explains_power_cuts(history, judgement)) text += power_cut_text(history, verdict);
     if (history.header.lacks_node_reads) {
         text +=
@@ -327,12 +371,13 @@ std::string judgement_text(const History& history, const ProofJudgement& judgeme
                                     : fault_summary_text(history, judgement.recovery);
     for (const PhaseFigures& phase : judgement.recovery.phases) {
         if (phase.appends == 0) continue;
-        text += fmt::format(
-            "  {:<8} {:>8} appends, {} failed, {} unknown; p50 {}, p99 {}, max {}\n", phase.name,
-            format_count(phase.appends), format_count(phase.failed), format_count(phase.unknown),
-            format_duration(phase.latency_ns.quantile(0.5)),
-            format_duration(phase.latency_ns.quantile(0.99)),
-            format_duration(phase.latency_ns.max()));
+        text += fmt::format("  {:<8} {:>8} appends, {}, {} unknown; p50 {}, p99 {}, max {}\n",
+                            phase.name, format_count(phase.appends),
+                            failed_text(history, phase.failed, {phase.begin_ns, phase.end_ns}),
+                            format_count(phase.unknown),
+                            format_duration(phase.latency_ns.quantile(0.5)),
+                            format_duration(phase.latency_ns.quantile(0.99)),
+                            format_duration(phase.latency_ns.max()));
     }
     text += judgement.availability ? availability_lines(*judgement.availability)
                                    : availability_text(history.header, judgement.recovery);

@@ -259,5 +259,53 @@ TEST(Judgement, TheDocumentHasEveryNameAndTheSameBytesEachTime) {
     EXPECT_EQ(document.dump(), judgement_json(written.history(), judgement).dump());
 }
 
+TEST(Judgement, ADeliberateAbortIsNotPrintedAsAFailure) {
+    HandWritten written(1, 0);
+    History history = written.phase("steady").ok(0).fail().fail().fail().done();
+    history.appends[1].why = history.appends[2].why = kAbortedOnPurpose;
+    const std::string text = judgement_text(history, judge(history, {}));
+    EXPECT_THAT(text, HasSubstr("1 acknowledged, 2 aborted on purpose, 1 failed,"));
+    EXPECT_THAT(text, HasSubstr("4 appends, 2 aborted on purpose, 1 failed,"));
+}
+
+TEST(Judgement, AFaultThatMissedItsMomentProvesNothing) {
+    History history = killed().done();
+    FaultTiming& timing = history.faults[0].timing;
+    timing = {.hit_ns = 50, .late_ns = 3, .max_late_ns = 3, .during = "drain"};
+    history.steps = {{"drain", {10, 20}}, {"drain", {40, 60}}, {"other", {0, 100}}};
+    EXPECT_EQ(judge(history, {}).outcome, ProofOutcome::kPassed);
+    timing.hit_ns = 30;
+    EXPECT_THAT(judge(history, {}).reasons, ElementsAre(HasSubstr("missed the step \"drain\"")));
+    timing = {.hit_ns = 50, .late_ns = 4, .max_late_ns = 3};
+    EXPECT_THAT(judge(history, {}).reasons, ElementsAre(HasSubstr("began 4 ns late")));
+    EXPECT_EQ(judge(history, {}).outcome, ProofOutcome::kInvalid);
+}
+
+TEST(Judgement, ACommandWithoutEvidenceCountsOnlyIfTheClientsNoticedIt) {
+    HandWritten written(1, 0);
+    written.ok(0).begun().witnessed().ok(1).healing().healed().ok(2);
+    History history = written.final_read({{0, 0, 0, 3}}).done();
+    history.faults[0].doubt = "nothing changed";
+    EXPECT_THAT(judgement_text(history, judge(history, {})), HasSubstr("not proved: an effect"));
+    EXPECT_EQ(judge(history, {}).outcome, ProofOutcome::kPassed);
+    history.faults[0].needs_evidence = true;
+    EXPECT_THAT(judge(history, {}).reasons, ElementsAre(HasSubstr("had no visible effect")));
+    history.appends[1].done_ns += 400'000'000;
+    EXPECT_EQ(judge(history, {}).outcome, ProofOutcome::kPassed);
+    history.busy = {"a compiler ran"};
+    EXPECT_EQ(judge(history, {}).outcome, ProofOutcome::kInvalid);
+    history.busy.clear();
+    history.faults.push_back(history.faults[0]);
+    history.faults[1].id = 1;
+    history.faults[1].doubt.clear();
+    EXPECT_EQ(judge(history, {}).outcome, ProofOutcome::kInvalid) << "fault 1 explains the delay";
+}
+
+TEST(Judgement, AnOperatorWhoseRequestsAllFailedProvesNothing) {
+    History history = killed().done();
+    history.operations.emplace_back().outcome = OperationOutcome::kRejected;
+    EXPECT_THAT(judge(history, {}).reasons, Contains(HasSubstr("accepted no request")));
+}
+
 }  // namespace
 }  // namespace walrus::harness

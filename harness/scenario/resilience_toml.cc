@@ -34,6 +34,7 @@ struct FaultKindFacts {
 constexpr auto kFaultKindFacts = std::to_array<FaultKindFacts>({
     {FaultKind::kKill, "kill"},
     {FaultKind::kTerm, "term"},
+    {FaultKind::kRollingRestart, "rolling-restart"},
     {FaultKind::kPause, "pause"},
     {FaultKind::kRestartStorm, "restart-storm"},
     {FaultKind::kWipe, "wipe"},
@@ -51,6 +52,7 @@ constexpr auto kFaultKindFacts = std::to_array<FaultKindFacts>({
     {FaultKind::kSlowDisk, "slow-disk"},
     {FaultKind::kWipedFirst, "wiped-first"},
     {FaultKind::kRecycle, "recycle"},
+    {FaultKind::kDecommission, "decommission"},
     {FaultKind::kDelayConnection, "delay-connection", 1},
     {FaultKind::kHungDisk, "hung-disk"},
     {FaultKind::kThrottleDisk, "throttle-disk"},
@@ -226,6 +228,7 @@ void read_fault(const toml::table& node, ResilienceScenario& scenario, Problems&
     if (!table.has("kind") && !table.has("type")) table.problem("kind", "is required");
     plan.kind = enumerator(table, "kind", plan.kind, kFaultKinds, fault_name);
     read_fault_target(table, plan);
+    read_rolling_restart(table, plan);
     plan.at_ns = table.duration_ns("at", plan.at_ns);
     plan.every_ns = table.duration_ns("every", plan.every_ns);
     plan.times = small(table.count("times", plan.times, 1, kMostFaults));
@@ -261,6 +264,7 @@ void read_fault(const toml::table& node, ResilienceScenario& scenario, Problems&
     read_clock_fault(table, plan);
     read_command_fault(table, plan);
     read_load_burst(table, plan);
+    read_step_order(table, plan);
     table.finish();
     scenario.faults.push_back(plan);
 }
@@ -346,6 +350,7 @@ ResilienceScenario read_resilience(const toml::table& root, const std::string& p
     read_operator(table.table("operator"), scenario.load.operator_plan, problems);
     read_phases(table.table("phases"), scenario.phases, problems);
     for (const toml::table* fault : table.tables("fault")) read_fault(*fault, scenario, problems);
+    check_step_names(scenario.faults, problems);
     read_check(table.table("check"), scenario.check, problems);
     read_availability(table.table("availability"), scenario, problems);
     read_expected_limits(table.table("check"), scenario, problems);
@@ -411,7 +416,9 @@ std::uint32_t least_nodes_to_cut(FaultKind kind) {
 
 std::uint32_t least_nodes(FaultKind kind) {
     // Without the node, the others have to be a majority.
-    if (kind == FaultKind::kWipedFirst || kind == FaultKind::kRecycle) return 3;
+    if (kind == FaultKind::kWipedFirst || kind == FaultKind::kRecycle ||
+        kind == FaultKind::kDecommission)
+        return 3;
     if (is_permanent(kind)) return 2;
     return std::max(1U, least_nodes_to_cut(kind));
 }
@@ -555,6 +562,9 @@ Status check_against(const ResilienceScenario& scenario, const Registry& registr
                       "is an embedded engine, so it has no server process to inject faults into"};
         }
         if (status) status = check_nodes(scenario, system);
+        for (const FaultPlan& plan : scenario.faults) {
+            if (status) status = check_changes_against(plan, system, **driver);
+        }
         if (status) status = check_client_library(scenario.load, system);
         if (status) continue;
         problems.push_back(fmt::format("{}:{}: system {}: {}", scenario.path, system.line,

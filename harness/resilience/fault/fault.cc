@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "harness/driver/file_descriptor.h"
 #include "harness/metrics/paced_clock.h"
 #include "harness/resilience/fault/clock_fault.h"
 #include "harness/resilience/fault/disk_fault.h"
@@ -12,6 +13,7 @@
 #include "harness/resilience/fault/network_fault.h"
 #include "harness/resilience/fault/node_fault.h"
 #include "harness/resilience/fault/process_control.h"
+#include "harness/resilience/fault/restart_fault.h"
 #include "harness/resilience/network/namespace_network.h"
 
 namespace walrus::harness {
@@ -40,7 +42,8 @@ public:
             last = std::move(*killed);
             if (i + 1 == restarts_) break;
             WALRUS_RETURN_IF_ERROR(tools_.nodes.start(node_));
-            clock.wait_until(clock.monotonic_ns() + tools_.random.below(kStormGapNs));
+            const std::uint64_t next_ns = clock.monotonic_ns() + tools_.random.below(kStormGapNs);
+            unlocked(tools_.mutex, [&] { clock.wait_until(next_ns); });
         }
         return fmt::format("killed {} times; {}", restarts_, last);
     }
@@ -91,12 +94,25 @@ class DiskFullFault final : public NodeFault {
 public:
     using NodeFault::NodeFault;
     Result<std::string> inject() override {
+        log_start_ = read_whole_file(facts().log).value_or("").size();
         // The faulty disk would keep the removed filler for a power cut, and so stay full.
         auto ballast = Ballast::fill(
             tools_.disk == nullptr ? facts().data : tools_.disk->backing_path(facts().data));
         if (!ballast) return std::move(ballast).error();
         ballast_.emplace(std::move(*ballast));
         return ballast_->what();
+    }
+    std::optional<EffectDoubt> doubt() override {
+        const std::string log = read_whole_file(facts().log).value_or("");
+        const auto is_logged = [&](const char* text) {
+            return log.find(text, log_start_) != std::string::npos;
+        };
+        // Go spells the text of ENOSPC in lower case.
+        if (has_ended(facts().pid) || is_logged("o space left") || is_logged("ENOSPC"))
+            return std::nullopt;
+        return EffectDoubt{
+            "the disk was full, but the node neither exited nor logged that, so it may have needed "
+            "no new space; raise duration or the load"};
     }
     Result<std::string> heal() override {
         const auto released = ballast_ ? ballast_->release() : std::string("nothing to release");
@@ -107,9 +123,21 @@ public:
 
 private:
     std::optional<Ballast> ballast_;
+    std::size_t log_start_ = 0;
 };
 
 }  // namespace
+
+bool poll_unlocked(std::mutex* mutex, std::uint64_t timeout_ns, std::uint64_t interval_ns,
+                   const std::function<bool()>& is_done) {
+    return unlocked(mutex, [&] {
+        return machine_clock().poll_until(timeout_ns, interval_ns, [&] {
+            const auto lock =
+                mutex == nullptr ? std::unique_lock<std::mutex>() : std::unique_lock(*mutex);
+            return is_done();
+        });
+    });
+}
 
 Status check_host_can_inject(FaultKind kind) {
     if (needs_fault_disk(kind) || limits_disk(kind)) return FaultDisk::check_present();
@@ -122,6 +150,7 @@ std::unique_ptr<Fault> make_fault(const FaultPlan& plan, const FaultTools& tools
     switch (plan.kind) {
         case FaultKind::kKill: return std::make_unique<SignalFault<SIGKILL>>(tools, node);
         case FaultKind::kTerm: return std::make_unique<SignalFault<SIGTERM>>(tools, node);
+        case FaultKind::kRollingRestart: return make_restart_fault(plan, tools, node);
         case FaultKind::kPause: return std::make_unique<PauseFault>(tools, node);
         case FaultKind::kRestartStorm:
             return std::make_unique<StormFault>(tools, node, plan.restarts);
@@ -136,6 +165,7 @@ std::unique_ptr<Fault> make_fault(const FaultPlan& plan, const FaultTools& tools
         case FaultKind::kFailObjectStore:
         case FaultKind::kCutObjectStore:
         case FaultKind::kSlowDns: return make_gray_fault(plan, tools, node);
+        case FaultKind::kDecommission:
         case FaultKind::kDestroy:
         case FaultKind::kWipe:
         case FaultKind::kWipedFirst:

@@ -2,9 +2,12 @@
 
 #include <fmt/format.h>
 
+#include <chrono>
+#include <future>
 #include <string>
 #include <vector>
 
+#include "harness/metrics/paced_clock.h"
 #include "harness/resilience/fault/data_fault.h"
 #include "harness/resilience/fault/node_fault.h"
 #include "harness/resilience/fault/process_control.h"
@@ -13,6 +16,7 @@ namespace walrus::harness {
 namespace {
 
 constexpr std::uint64_t kLookMs = 1;
+constexpr std::chrono::milliseconds kLeavingPollInterval(5);
 
 // The node comes back as another member, as its operators would have it: who it was is taken out
 // first.  Where members cannot change, it comes back as itself.
@@ -22,7 +26,7 @@ public:
 
     Result<std::string> heal() override {
         if (members() == nullptr) return NodeFault::heal();
-        const auto removed = members()->remove(node_);
+        const auto removed = unlocked(tools_.mutex, [&] { return members()->remove(node_); });
         if (!removed) return removed;
         const auto joined = members()->join(node_);
         if (!joined) return joined;
@@ -94,7 +98,9 @@ public:
         }
         for (std::uint32_t node = 0; node < tools_.nodes.count(); ++node) {
             if (node == node_) continue;
-            WALRUS_RETURN_IF_ERROR(tools_.nodes.wait_ready(node, tools_.start_timeout_ms));
+            WALRUS_RETURN_IF_ERROR(unlocked(tools_.mutex, [&] {
+                return tools_.nodes.wait_ready(node, tools_.start_timeout_ms);
+            }));
         }
         auto healed = ReplacedFault::heal();
         if (!healed) return healed;
@@ -106,7 +112,7 @@ public:
     }
 };
 
-class RecycleFault final : public ReplacedFault {
+class RecycleFault : public ReplacedFault {
 public:
     using ReplacedFault::ReplacedFault;
 
@@ -114,12 +120,36 @@ public:
         if (members() == nullptr) {
             return Error{Errc::kUnsupported, "this system does not support membership changes"};
         }
-        return members()->remove(node_);
+        auto removal = std::async(std::launch::async, [&] {
+            auto removed = members()->remove(node_);
+            end_ns_ = machine_clock().monotonic_ns();
+            return removed;
+        });
+        const auto await_leaving = [&] {
+            while (!members()->is_leaving(node_)) {
+                if (removal.wait_for(kLeavingPollInterval) == std::future_status::ready)
+                    return false;
+            }
+            return true;
+        };
+        if (tools_.on_leaving && unlocked(tools_.mutex, await_leaving)) tools_.on_leaving();
+        return unlocked(tools_.mutex, [&] { return removal.get(); });
     }
+    std::uint64_t operation_end_ns() const final { return end_ns_; }
     Result<std::string> heal() override {
         if (members() == nullptr) return std::string("nothing was done");
         return members()->join(node_);
     }
+
+private:
+    std::uint64_t end_ns_ = 0;
+};
+
+class DecommissionFault final : public RecycleFault {
+public:
+    using RecycleFault::RecycleFault;
+    Result<std::string> heal() override { return std::string("no broker replaces the node"); }
+    Result<std::string> await_healed() override { return std::string(); }
 };
 
 }  // namespace
@@ -128,6 +158,7 @@ std::unique_ptr<Fault> make_membership_fault(const FaultPlan& plan, const FaultT
                                              std::uint32_t node) {
     switch (plan.kind) {
         case FaultKind::kRecycle: return std::make_unique<RecycleFault>(tools, node);
+        case FaultKind::kDecommission: return std::make_unique<DecommissionFault>(tools, node);
         case FaultKind::kWipedFirst: return std::make_unique<WipedFirstFault>(tools, node);
         case FaultKind::kDestroy: return std::make_unique<DestroyFault>(tools, node);
         default: return std::make_unique<WipeFault>(tools, node);

@@ -28,6 +28,9 @@ inline constexpr const char* kHistorySchema = "walrus.history/v1";
 // An entry of History::crashes has this text after the name of a node that could not restart.
 inline constexpr const char* kExitedInRecovery = " exited during recovery: ";
 
+// The AppendOp::why of the records whose transaction the writer aborted on purpose.
+inline constexpr const char* kAbortedOnPurpose = "its transaction was aborted";
+
 // Records [sequence, sequence + count) of a writer, at [offset, offset + count) of a topic.
 struct RecordRun {
     std::uint64_t offset = 0;
@@ -52,6 +55,8 @@ struct AppendOp {
     std::string why = {};                      // Of an outcome other than kAcknowledged.
     // When its transaction was asked to end, which names that among its writer's; 0: it has none.
     std::uint64_t ending_ns = 0;
+
+    bool is_aborted() const { return outcome == Outcome::kFailed && why == kAbortedOnPurpose; }
 };
 
 // One read of one topic.  Polls of a consumer follow each other in the file.
@@ -164,6 +169,21 @@ struct PhaseMark {
     std::uint64_t begin_ns = 0;
 };
 
+// When a fault hit, compared with its schedule.
+struct FaultTiming {
+    std::uint64_t hit_ns = 0;        // When the fault reached the system.  0 in earlier releases.
+    std::uint64_t postponed_ns = 0;  // How long after its `at` it waited for earlier steps.
+    std::uint64_t late_ns = 0;       // How long after it was due and free to begin it began.
+    std::uint64_t max_late_ns = 0;   // The tolerance for `late_ns`.
+    std::string during = {};         // The name of the step that it was meant to hit, or "".
+};
+
+// A time in which a step with a name was in progress.
+struct StepProgress {
+    std::string name = {};
+    TimeSpan span = {};
+};
+
 // A fault, once.  A moment that is 0 never came.
 struct FaultRecord {
     std::uint32_t id = 0;
@@ -174,6 +194,9 @@ struct FaultRecord {
     std::uint64_t healing_ns = 0;        // Just before it was undone.
     std::uint64_t healed_ns = 0;         // The node was seen to be back.
     std::vector<std::string> what = {};  // What was seen, and what went wrong.
+    FaultTiming timing = {};
+    std::string doubt = {};       // Why the harness could not prove the fault's effect, or "".
+    bool needs_evidence = false;  // The fault counts only if the clients noticed it.
 };
 
 // The resources of one running broker.
@@ -239,7 +262,7 @@ struct HistoryHeader {
     std::uint32_t churn_writers = 0;  // The last so many writers use short-lived producers.
     // A history is judged by the rules under which it was recorded, so that its bundle stays
     // verifiable.  README.md lists the differences.
-    std::uint32_t rules = 4;
+    std::uint32_t rules = 5;
     std::uint32_t nodes = 0;  // 0 if the harness did not start them, or in an earlier release.
     // The system's protocol does not promise that every node serves all acknowledged records.
     bool has_lagging_reads = false;
@@ -292,7 +315,8 @@ struct History {
     std::vector<std::string> stalls = {};  // Steps for which the harness waited in vain.
     std::optional<WriteOutage> outage = {};
     std::vector<PhaseMark> phases = {};
-    std::vector<FaultRecord> faults = {};         // By id.
+    std::vector<FaultRecord> faults = {};  // By id.
+    std::vector<StepProgress> steps = {};
     std::vector<PowerCutRecord> power_cuts = {};  // In the order of their times.
     std::optional<CopiesRecord> copies = {};
     std::vector<std::string> crashes = {};  // Servers that ended by themselves, or said so.

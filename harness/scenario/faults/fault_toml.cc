@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <charconv>
 #include <set>
 
@@ -99,6 +100,10 @@ void read_command_fault(TomlTable& table, FaultPlan& plan) {
     if (plan.kind != FaultKind::kCommand) return;
     plan.inject_command = table.required_text("inject");
     plan.heal_command = table.required_text("heal");
+    plan.verify_command = table.text("verify", "");
+    plan.is_setup = table.flag("setup", false);
+    if (plan.is_setup && table.has("verify"))
+        table.problem("verify", "cannot be combined with setup = true, which checks no effect");
     plan.command_timeout_ns = table.duration_ns("timeout", 60'000'000'000);
 }
 
@@ -107,6 +112,62 @@ void read_load_burst(TomlTable& table, FaultPlan& plan) {
     plan.load_factor = table.count("factor", plan.load_factor, 2, 1'000);
     if (table.has("target") && plan.target != Role::kAll) {
         table.problem("target", "can only be \"all\", because a burst reaches all partitions");
+    }
+}
+
+void read_rolling_restart(TomlTable& table, FaultPlan& plan) {
+    if (plan.kind != FaultKind::kRollingRestart) return;
+    if (!table.has("target")) plan.target = Role::kAll;
+    plan.in_turn = true;
+    plan.duration_ns = 0;
+    plan.prefers_may_stop = !table.has("await_may_stop");
+    plan.changes = table.settings("settings");
+    if (table.flag("lasts", false))
+        table.problem("lasts",
+                      "does not apply, because each node is started before the next stops");
+}
+
+void read_step_order(TomlTable& table, FaultPlan& plan) {
+    plan.name = table.text("name", "");
+    plan.during = table.text("during", "");
+    if (table.has("during") && plan.during.empty())
+        table.problem("during", "must be the name of another [[fault]]");
+    plan.has_at = table.has("at");
+    if (plan.kind == FaultKind::kDecommission ||
+        (plan.kind == FaultKind::kCommand && !table.has("duration"))) {
+        plan.end = StepEnd::kInjected;
+    } else if (plan.kind == FaultKind::kRecycle || plan.kind == FaultKind::kWipe ||
+               plan.kind == FaultKind::kRollingRestart) {
+        plan.end = StepEnd::kHealed;
+    }
+}
+
+void check_step_names(const std::vector<FaultPlan>& plans, Problems& problems) {
+    const auto named = [&](const std::string& name) -> const FaultPlan* {
+        const auto found = std::ranges::find(plans, name, &FaultPlan::name);
+        return name.empty() || found == plans.end() ? nullptr : &*found;
+    };
+    for (const FaultPlan& plan : plans) {
+        if (!plan.name.empty() && named(plan.name) != &plan) {
+            problems.add(plan.line,
+                         fmt::format("[[fault]]: name: the fault on line {} is already called "
+                                     "\"{}\"; choose another name",
+                                     named(plan.name)->line, plan.name));
+        }
+        const FaultPlan* outer = named(plan.during);
+        if (!plan.during.empty() && outer == nullptr) {
+            problems.add(plan.line, fmt::format("[[fault]]: during: no fault is called \"{0}\"; "
+                                                "set name = \"{0}\" in another [[fault]]",
+                                                plan.during));
+        }
+        for (std::size_t depth = 0; outer != nullptr && depth < plans.size(); ++depth)
+            outer = named(outer->during);
+        if (outer != nullptr) {
+            problems.add(plan.line,
+                         fmt::format("[[fault]]: during: \"{}\" never begins, because the faults "
+                                     "name each other in a cycle; remove one during",
+                                     plan.during));
+        }
     }
 }
 
@@ -126,12 +187,26 @@ void read_operator(const toml::table* node, OperatorPlan& plan, Problems& proble
     table.finish();
 }
 
+Status check_changes_against(const FaultPlan& plan, const SystemSpec& system,
+                             const Driver& driver) {
+    if (plan.changes.empty()) return {};
+    const Status checked = driver.check_changes(system.settings, plan.changes);
+    if (checked) return {};
+    return Error{Errc::kInvalidArgument,
+                 fmt::format("settings of the rolling-restart on line {}: {}", plan.line,
+                             checked.error().message)};
+}
+
 Status check_fault_against(const FaultPlan& plan, const SystemSpec& system) {
     const bool is_external = !external_address(system.settings).empty();
     if (plan.kind == FaultKind::kCommand) {
         WALRUS_RETURN_IF_ERROR(
             check_fault_command(plan, "inject", plan.inject_command, is_external));
         WALRUS_RETURN_IF_ERROR(check_fault_command(plan, "heal", plan.heal_command, is_external));
+        if (!plan.verify_command.empty()) {
+            WALRUS_RETURN_IF_ERROR(
+                check_fault_command(plan, "verify", plan.verify_command, is_external));
+        }
         if (is_external && plan.has_target && (plan.nodes.empty() || plan.except)) {
             return Error{
                 Errc::kInvalidArgument,
@@ -140,7 +215,20 @@ Status check_fault_against(const FaultPlan& plan, const SystemSpec& system) {
                             plan.line)};
         }
     }
+    if (is_external && plan.kind != FaultKind::kCommand && plan.kind != FaultKind::kLoadBurst) {
+        return Error{Errc::kInvalidArgument,
+                     fmt::format("cannot inject the {} on line {} into a running cluster, because "
+                                 "the harness did not start its brokers; use kind = \"command\", "
+                                 "or remove the setting address",
+                                 fault_name(plan.kind), plan.line)};
+    }
     if (is_external) return {};
+    if (plan.kind == FaultKind::kDecommission && system.driver != "walrusd") {
+        return Error{Errc::kInvalidArgument,
+                     fmt::format("the decommission on line {} needs the driver walrusd; for "
+                                 "another system, run its own tool with kind = \"command\"",
+                                 plan.line)};
+    }
     for (const std::string& name : plan.nodes) {
         if (node_index(name).value_or(UINT32_MAX) < nodes_of(system)) continue;
         return Error{Errc::kInvalidArgument,

@@ -95,5 +95,20 @@ TEST(FaultToml, GrayFailuresThatCannotWorkAreRejected) {
     EXPECT_EQ(fault_problem("kind = 'destroy'\ntarget = 'follower'\nmost = 1" + replicated), "");
 }
 
+TEST(FaultToml, ARunningClusterTakesOnlyFaultsThatNeedNoBroker) {
+    const SystemSpec system{.name = "s", .driver = "kafka", .settings = {{"address", "b:9092"}}};
+    EXPECT_THAT(check_fault_against({.kind = FaultKind::kPause}, system).error().message,
+                HasSubstr("cannot inject the pause"));
+    EXPECT_TRUE(check_fault_against({.kind = FaultKind::kLoadBurst}, system));
+}
+
+TEST(FaultToml, DuringMustNameOneOtherStep) {
+    const std::string named = "kind = 'kill'\nname = 'a'\n";
+    EXPECT_EQ(fault_problem("kind = 'kill'\nduring = 'a'\n[[fault]]\n" + named), "");
+    EXPECT_THAT(fault_problem(named + "during = 'b'"), HasSubstr("no fault is called \"b\""));
+    EXPECT_THAT(fault_problem(named + "during = 'a'"), HasSubstr("cycle"));
+    EXPECT_THAT(fault_problem(named + "[[fault]]\n" + named), HasSubstr("already called"));
+}
+
 }  // namespace
 }  // namespace walrus::harness
