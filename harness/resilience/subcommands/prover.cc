@@ -73,13 +73,14 @@ ExitCode exit_code_of(const ProofResult& result) {
             return run.history.header.begin_ns != 0 && run.judgement.outcome == outcome;
         });
     };
-    const auto without_history = [](const ProofRun& run) {
-        return run.history.header.begin_ns == 0;
+    const auto has_failed = [](const ProofRun& run) {
+        return run.history.header.begin_ns == 0 ||
+               (!run.error.empty() && run.judgement.outcome == ProofOutcome::kPassed);
     };
     if (any(ProofOutcome::kSafety)) return ExitCode::kSafetyViolation;
     if (any(ProofOutcome::kLiveness) || any(ProofOutcome::kGrowth))
         return ExitCode::kLivenessViolation;
-    if (std::ranges::any_of(result.runs, without_history)) return ExitCode::kSetupFailed;
+    if (std::ranges::any_of(result.runs, has_failed)) return ExitCode::kSetupFailed;
     if (any(ProofOutcome::kTooBusy) || any(ProofOutcome::kInvalid)) return ExitCode::kInconclusive;
     if (!result.skipped.empty()) return ExitCode::kInconclusive;
     return result.runs.empty() ? ExitCode::kFailure : ExitCode::kOk;
