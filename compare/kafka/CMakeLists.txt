@@ -12,7 +12,7 @@ endforeach()
 configure_file(java/host_sources.cc.in host_sources.cc @ONLY)
 
 walrus_room(compare_kafka
-  HEADERS kafka_driver.h kafka_options.h properties/client_properties.h
+  HEADERS kafka_driver.h kafka_options.h properties/client_properties.h security/security.h
   SOURCES cluster_view.cc kafka_admin.cc kafka_driver.cc kafka_options.cc kafka_producer.cc
           kafka_reader.cc kafka_server.cc rdkafka_handle.cc server_group.cc server_membership.cc
           broker_roles.cc request_steps.cc connection_check.cc
