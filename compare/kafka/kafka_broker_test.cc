@@ -228,6 +228,22 @@ TEST_P(RealServerTest, OnlyTheSettingsOfABrokersProcessCanChange) {
     EXPECT_TRUE(rejected.error().message.starts_with("the setting replication cannot change"));
 }
 
+TEST_P(RealServerTest, AChangeThatAdmitsAnonymousClientsInvalidatesASecuredRun) {
+    const auto system = open(Durability::kProcess, {{"security", "mtls"}});
+    ASSERT_NE(system, nullptr);
+    ASSERT_TRUE(system->create_topics(1));
+    EXPECT_TRUE(system->check_client());
+    harness::Nodes& nodes = *system->nodes();
+    ASSERT_TRUE(nodes.change_settings(0, GetParam() == std::string("kafka")
+                                             ? Settings{{"broker.ssl.client.auth", "requested"}}
+                                             : Settings{{"broker.client_tls_auth", "asked"}}));
+    ASSERT_TRUE(nodes.start(0));
+    ASSERT_TRUE(nodes.wait_ready(0, kPatienceNs / 1'000'000));
+    const Status checked = system->check_client();
+    ASSERT_FALSE(checked);
+    EXPECT_NE(checked.error().message.find("served a TLS client"), std::string::npos);
+}
+
 TEST_P(RealClusterTest, WaitsSurviveARestartOfTheBrokerThatTheyAskAndChangedSettingsStay) {
     if (GetParam() == std::string("kafka")) GTEST_SKIP() << "Kafka has no admin API";
     constexpr std::uint64_t kTimeoutMs = kPatienceNs / 1'000'000;

@@ -22,7 +22,7 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr std::uint64_t kCompareMs = 60'000;
-constexpr std::uint64_t kSecurityRecheckMs = 2'000;
+constexpr std::uint64_t kSecurityRecheckMs = 10'000;
 constexpr std::uint32_t kStartAttempts = 3;  // Somebody else may take a free port first.
 
 // A cluster's members know each other by their ports: they are the same when it is opened again.
