@@ -10,6 +10,7 @@
 
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/private_directory.h"
+#include "harness/driver/secrets.h"
 #include "harness/driver/settings.h"
 #include "harness/metrics/paced_clock.h"
 
@@ -69,6 +70,8 @@ Result<std::string> Workspace::make_directory(const std::string& name) const {
 
 void Workspace::keep_server_logs(const std::string& directory, const std::string& label) const {
     std::error_code error;
+    // With --keep-data, the directory of a failed job stays in the bundle.
+    fs::remove_all(fs::path(directory) / kCredentialsDirectory, error);
     for (auto it = fs::recursive_directory_iterator(directory, error);
          !error && it != fs::recursive_directory_iterator(); it.increment(error)) {
         if (it.depth() >= kLogDepth) it.disable_recursion_pending();

@@ -39,7 +39,9 @@ void check_expectations(const Row& row, TomlTable& table) {
 // A kept broker is started once, with the settings of its system alone.
 void check_kept_settings(const Row& row, TomlTable& table) {
     for (const auto& [name, value] : row.settings) {
-        if (!keeps_servers(row) || (name != "tls" && !name.starts_with("broker."))) continue;
+        const bool is_for_brokers =
+            name == "tls" || name == "security" || name.starts_with("broker.");
+        if (!keeps_servers(row) || !is_for_brokers) continue;
         table.problem("settings", fmt::format("{} must be set on the [[system]], because ending = "
                                               "\"keep\" shares its brokers between rows",
                                               name));

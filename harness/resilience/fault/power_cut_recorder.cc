@@ -72,11 +72,12 @@ Status archive_directory(const std::string& directory, const std::filesystem::pa
     WALRUS_RETURN_IF_ERROR(make_directories(archive.parent_path()));
     // The archive can hold keys that only their owner may read.  tar keeps an existing file's mode.
     WALRUS_RETURN_IF_ERROR(open_file(archive, O_WRONLY | O_CREAT, 0600));
+    // A secured walrusd keeps an admin token in host-token-ID, which it replaces at each start.
     // Without --force-local, tar takes the text before a colon for the name of a host.
     WALRUS_RETURN_IF_ERROR(
         run_to_end({.arguments = {"tar", "--create", "--sparse", "--force-local", "--file", archive,
-                                  fmt::format("--exclude={}", kTrashDirectory), "--directory",
-                                  directory, "."}},
+                                  fmt::format("--exclude={}", kTrashDirectory),
+                                  "--exclude=host-token-*", "--directory", directory, "."}},
                    kArchiveTimeoutMs));
     return {};
 }
