@@ -12,6 +12,7 @@
 
 #include "harness/driver/external_cluster.h"
 #include "harness/driver/file_descriptor.h"
+#include "harness/driver/program.h"
 #include "harness/driver/settings.h"
 #include "harness/metrics/host_cost.h"
 #include "harness/metrics/machine.h"
@@ -63,6 +64,17 @@ void keep_measured_part(const Row& row, Repetition& repetition) {
     repetition.error.clear();
 }
 
+// Returns the commit of the Git checkout that contains the current directory, or "none".  The
+// suffix "-dirty" means that a tracked file has uncommitted changes.
+std::string checkout_revision() {
+    constexpr std::size_t kDigits = 12;
+    const auto commit = run_program({"git", "rev-parse", "--verify", "--quiet", "HEAD"});
+    if (!commit) return "none";
+    const auto changes = run_program(
+        {"git", "--no-optional-locks", "status", "--porcelain", "--untracked-files=no"});
+    return commit->substr(0, kDigits) + (changes && !changes->empty() ? "-dirty" : "");
+}
+
 // What run_scenario was given.
 struct Request {
     const Scenario& scenario;
@@ -111,6 +123,7 @@ private:
         result_.command_line = options_.command_line;
         result_.quick = options_.quick;
         result_.host = machine_facts(workspace_.data());
+        result_.host["checkout_revision"] = checkout_revision();
         result_.scenario = without_secrets(scenario_);
         for (const Row& row : result_.scenario.rows) add_row(row);
         result_.notes = scenario_.notes;

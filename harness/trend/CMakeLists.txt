@@ -7,3 +7,7 @@ walrus_room(harness_trend COLD
   TESTS        trend_test.cc
   TEST_DEPS    walrus::testing
 )
+
+if(WALRUS_BUILD_TESTS)
+  walrus_harness_script_test(harness.history_revision history_test.py)
+endif()

@@ -31,6 +31,14 @@ std::string host_fact(const RunResult& result, const char* name) {
     return found == result.host.end() ? "unknown" : found->second;
 }
 
+// Returns the revision of the user's checkout.  A run outside a checkout has only the harness's own
+// revision, and so has a bundle that does not record the checkout.
+std::string revision_of(const RunResult& result) {
+    const auto checkout = result.host.find("checkout_revision");
+    if (checkout == result.host.end()) return result.revision;
+    return checkout->second == "none" ? "harness " + result.revision : checkout->second;
+}
+
 std::string machine_text(const RunResult& result) {
     const std::string conditions =
         result.scenario.conditions.empty() ? "" : ", " + host_fact(result, "conditions");
@@ -134,7 +142,7 @@ void TrendCollector::add(const std::string& bundle, const RunResult& result) {
         return leave_out(bundle, "made with --quick: the results are indicative only");
     if (!is_time_text(result.started_at)) return leave_out(bundle, "the bundle has no start time");
     runs_.push_back(
-        {.bundle = bundle, .started_at = result.started_at, .revision = result.revision});
+        {.bundle = bundle, .started_at = result.started_at, .revision = revision_of(result)});
     for (const Line& line : summarise(result)) add_line(bundle, result, line);
 }
 
