@@ -127,16 +127,11 @@ Result<GateSubject> GateCommand::Arguments::subject() const {
     const Builder builder(build);
     WALRUS_RETURN_IF_ERROR(builder.check(base));
     WALRUS_RETURN_IF_ERROR(builder.check(head));
-    subject.only_documents = !options.calibrate && builder.only_documents_differ(base, head);
-    if (subject.only_documents) {
-        subject.base.typed = base;
-        subject.head.typed = head;
-        return subject;
-    }
     for (auto [typed, side] : {std::pair{&base, &subject.base}, std::pair{&head, &subject.head}}) {
         if (options.on_progress)
             options.on_progress(*typed + ": building or locating the programs");
-        auto built = builder.resolve(*typed);
+        auto built = builder.is_commit(*typed, typed == &base ? head : base) ? builder.build(*typed)
+                                                                             : find_build(*typed);
         if (!built) return std::move(built).error();
         *side = std::move(*built);
     }

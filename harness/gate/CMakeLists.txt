@@ -33,6 +33,7 @@ if(WALRUS_BUILD_TESTS AND NOT WALRUS_SANITIZE AND TARGET walrus::wal)
   walrus_harness_script_test(harness.gate gate_test.py $<TARGET_FILE:walrus-engine-load>
                              ${PROJECT_SOURCE_DIR})
   set_tests_properties(harness.gate PROPERTIES COST 100)
+  walrus_harness_script_test(harness.gate_checkout checkout_test.py)
   walrus_harness_script_test(harness.gate_pauses gate_pauses_test.py)
   walrus_harness_script_test(harness.command_gate command/command_gate_test.py)
   walrus_harness_script_test(harness.gate_tools command/gate_tools_test.py

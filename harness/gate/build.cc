@@ -27,12 +27,45 @@ constexpr const char* kFlags =
     "-DWALRUS_BUILD_HARNESS=OFF -DWALRUS_INSTALL=OFF";
 
 // $1: repository, $2: commit, $3: folder.
-constexpr const char* kCheckOut = R"(
+//
+// The function checks out the submodules of the tree $2, whose repository has the Git directory $1.
+// It prefers the user's own copy of a submodule, which needs no network and has unpushed commits.
+constexpr const char* kCheckOut = R"sh(
 set -e
+check_out_submodules() (
+    [ -f "$2/.gitmodules" ] || exit 0
+    cd "$2"
+    git config -f .gitmodules --name-only --get-regexp '^submodule\..*\.path$' |
+    while IFS= read -r key; do
+        name=${key#submodule.}
+        name=${name%.path}
+        path=$(git config -f .gitmodules "$key")
+        commit=$(git ls-tree HEAD -- "$path" | sed -n 's/^160000 commit \([0-9a-f]*\).*/\1/p')
+        [ -n "$commit" ] || continue
+        copy=$1/modules/$name
+        [ -d "$copy" ] || copy=$1/../$path/.git
+        if git --git-dir="$copy" --work-tree=. cat-file -e "$commit" 2>/dev/null; then
+            git init -q "./$path"
+            git -C "./$path" remote add origin \
+                "$(git config -f "$copy/config" remote.origin.url || echo "$copy")"
+            git -C "./$path" -c protocol.version=2 fetch -q --tags --update-shallow "$copy" "$commit"
+            git -C "./$path" checkout -q --detach "$commit"
+        elif ! git submodule update --init -- "$path" </dev/null; then
+            echo "cannot check out the submodule $path at $commit; fetch that commit into the" \
+                 "submodule, or skip it with: git config 'submodule.$name.update' none"
+            exit 1
+        fi
+        check_out_submodules "$copy" "$2/$path"
+    done
+)
 mkdir -p "$3"
 git -C "$1" worktree prune
 git -C "$1" worktree add --force --detach "$3/source" "$2"
-)";
+common=$(cd "$1" && cd "$(git rev-parse --git-common-dir)" && pwd -P)
+own=$(git -C "$1" rev-parse --absolute-git-dir)
+[ -d "$own/modules" ] || own=$common
+check_out_submodules "$own" "$3/source"
+)sh";
 constexpr const char* kBuildWalrus = R"(
 export include="$3/load/include.cmake"
 eval cmake -S '"$3/source"' -B '"$3/build"' "$FLAGS" '-DCMAKE_PROJECT_walrus_INCLUDE="$include"'
@@ -110,6 +143,13 @@ Result<Build> find_build(const std::string& typed) {
     return build;
 }
 
+bool Builder::is_commit(const std::string& typed, const std::string& other) const {
+    std::error_code error;
+    const bool are_paths = fs::exists(typed, error) && fs::exists(other, error);
+    if (are_paths && options_.command.empty()) return false;
+    return commit_of(options_.repository, typed).has_value();
+}
+
 Status Builder::check(const std::string& typed) const {
     std::error_code error;
     if (fs::exists(typed, error)) return {};
@@ -117,14 +157,9 @@ Status Builder::check(const std::string& typed) const {
     return commit ? Status() : commit.error();
 }
 
-Result<Build> Builder::resolve(const std::string& typed) const {
-    std::error_code error;
-    return fs::exists(typed, error) ? find_build(typed) : build(typed);
-}
-
 // What a program depends on besides its source.
 Result<std::string> Builder::recipe() const {
-    if (!options_.command.empty()) return options_.command;
+    if (!options_.command.empty()) return kCheckOut + options_.command;
     const auto compiler = run_shell("${CXX:-c++} --version | head -n 1", {});
     if (!compiler) return compiler.error();
     return fmt::format("{}{}{}{}", *compiler, kFlags, kTarget, engine_load_source());
@@ -147,8 +182,9 @@ Result<Build> Builder::build(const std::string& revision) const {
         const std::string steps = ours ? fmt::format("FLAGS=\"{}\"\n{}", kFlags, kBuildWalrus)
                                        : fmt::format("cd \"$3/source\"\n{}", options_.command);
         const std::string log = folder.string() + "/build.log";
-        const auto built = run_shell(fmt::format("exec >'{}' 2>&1\n{}{}", log, kCheckOut, steps),
-                                     {options_.repository, *commit, folder.string()});
+        const auto built =
+            run_shell(fmt::format("exec >\"$3/build.log\" 2>&1\n{}{}", kCheckOut, steps),
+                      {options_.repository, *commit, folder.string()});
         if (!built) {
             return Error{Errc::kIo,
                          fmt::format("{} does not build:\n{}(full output: {})", revision,
@@ -159,24 +195,6 @@ Result<Build> Builder::build(const std::string& revision) const {
     Build build = build_in(options_.command.empty() ? folder : folder / "source", revision);
     build.commit = *commit;
     return build;
-}
-
-bool Builder::only_documents_differ(const std::string& base, const std::string& head) const {
-    std::error_code error;
-    if (fs::exists(base, error) || fs::exists(head, error)) return false;
-    const auto old_commit = commit_of(options_.repository, base);
-    const auto new_commit = commit_of(options_.repository, head);
-    if (!old_commit || !new_commit) return false;
-    const auto changed = [&](std::vector<std::string> paths) {
-        std::vector<std::string> command = {"git",         "-C",        options_.repository, "diff",
-                                            "--name-only", *old_commit, *new_commit,         "--"};
-        command.insert(command.end(), paths.begin(), paths.end());
-        return run_program(command);
-    };
-    const auto all = changed({":/"});
-    const auto others =
-        changed({":/", ":(top,exclude)*.md", ":(top,exclude)*.rst", ":(top,exclude)*.adoc"});
-    return all && others && !all->empty() && others->empty();
 }
 
 std::string Builder::messages(const Build& base, const Build& head) const {

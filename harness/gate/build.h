@@ -40,10 +40,9 @@ public:
     Result<Build> build(const std::string& revision) const;
     // kNotFound: neither a path nor a commit.  Builds nothing.
     Status check(const std::string& typed) const;
-    // A path that is there, or else a commit.
-    Result<Build> resolve(const std::string& typed) const;
-    // Two commits, and nothing that anybody builds is another: only *.md, *.rst and *.adoc.
-    bool only_documents_differ(const std::string& base, const std::string& head) const;
+    // Returns true if `typed` names a commit, given that the other side is `other`.  A commit hides
+    // a path of the same name, unless both sides are paths and there is no build command.
+    bool is_commit(const std::string& typed, const std::string& other) const;
     // The messages of the commits that head has and base has not; "" without commits.
     std::string messages(const Build& base, const Build& head) const;
 

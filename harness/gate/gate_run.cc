@@ -78,8 +78,6 @@ public:
         result_.base = subject_.base;
         result_.head = subject_.head;
         result_.calibrates = options_.calibrate;
-        result_.only_documents = subject_.only_documents;
-        if (subject_.only_documents) return std::move(result_);
         result_.notes = subject_.accepted.problems;
         if (!subject_.measure_commands && options_.counts) {
             count("engine", &Counter::engine, &Build::engine_load);

@@ -46,7 +46,6 @@ struct GateSubject {
     Build head;
     Scenario scenario;
     AcceptedLosses accepted;
-    bool only_documents = false;  // Differ, so both are the same programs and none was built.
     // If it is set, it measures instead of the scenario.  It gets a directory for temporary files.
     std::function<void(const GateSubject&, const std::string&, GateResult&)> measure_commands = {};
 };

@@ -129,19 +129,6 @@ class CommitsTest(GateTest):
         built = (self.place / "build/gate-cache/times").read_text()
         self.assertEqual(built.count("x"), 2)  # Both commits, in the first run.
 
-    def test_a_commit_that_changes_documents_alone_is_not_measured(self) -> None:
-        self.repository()
-        (self.place / "docs").mkdir()
-        (self.place / "docs/README.md").write_text("More to read.\n")
-        self.git("add", "docs")
-        self.git("commit", "--quiet", "--message", "document it")
-        done = self.gate("--build", "exit 3", "HEAD^1", "HEAD")
-        self.assertEqual(done.returncode, 0, done.stderr)
-        comment = (self.place / "perf/comment.md").read_text()
-        self.assertTrue(comment.startswith("**Performance: no regression, only documents differ**"))
-        self.assertIn('tests="1" failures="0"', (self.place / "perf/junit.xml").read_text())
-        self.assertEqual(self.gate("--build", "exit 3", "HEAD^2", "HEAD").returncode, 2)
-
     def test_a_commit_that_does_not_build_says_what_its_build_said(self) -> None:
         self.repository()
         done = self.gate("--build", "echo no such compiler; exit 3", "HEAD^1", "HEAD")
