@@ -17,6 +17,7 @@
 #include "harness/gate/accept.h"
 #include "harness/gate/command/command_gate.h"
 #include "harness/gate/gate_run.h"
+#include "harness/gate/sides/side_environment.h"
 #include "harness/metrics/paced_clock.h"
 #include "harness/runner/child_process.h"
 
@@ -43,7 +44,7 @@ To accept the removal of a benchmark, add this line: Perf-Accept: ROW removed RE
 
 Exit codes: 0 no row regressed, 10 regression, 11 a row is inconclusive or was not measured,
 1 the new build fails or lacks a benchmark, 13 an expectation was missed,
-22 nothing could be measured.)";
+22 nothing could be measured, or a side used code that is not its own.)";
 
 constexpr const char* kUsualScenario = "scenarios/gate.toml";
 
@@ -124,14 +125,15 @@ Result<GateSubject> GateCommand::Arguments::subject() const {
         }
         subject.scenario = std::move(*loaded);
     }
-    const Builder builder(build);
+    subject.build_options = build;
+    subject.build_options.toolchain = toolchain_variables();
+    const Builder builder(subject.build_options);
     WALRUS_RETURN_IF_ERROR(builder.check(base));
     WALRUS_RETURN_IF_ERROR(builder.check(head));
     for (auto [typed, side] : {std::pair{&base, &subject.base}, std::pair{&head, &subject.head}}) {
         if (options.on_progress)
             options.on_progress(*typed + ": building or locating the programs");
-        auto built = builder.is_commit(*typed, typed == &base ? head : base) ? builder.build(*typed)
-                                                                             : find_build(*typed);
+        auto built = builder.resolve(*typed, typed == &base ? head : base);
         if (!built) return std::move(built).error();
         *side = std::move(*built);
     }

@@ -9,7 +9,7 @@ walrus_room(harness_gate COLD
   HEADERS accept.h build.h calibration.h counts.h decision.h gate_result.h gate_row.h gate_run.h
           meter.h session.h side.h command/benchmark_output.h command/command_meter.h
           command/command_gate.h command/benchmark_figure.h command/benchmark_selection.h
-          reading.h gated_limit.h
+          reading.h gated_limit.h sides/side_environment.h
   SOURCES accept.cc build.cc calibration.cc calibration_file.cc counter.cc counts.cc decision.cc
           engine_program.cc gate_result.cc gate_row.cc gate_run.cc gate_text.cc gate_words.cc
           meter.cc session.cc side.cc signed_rank.cc command/benchmark_output.cc
@@ -17,6 +17,8 @@ walrus_room(harness_gate COLD
           command/embedded_json.cc command/benchmark_figure.cc command/benchmark_selection.cc
           command/tool_results.cc
           ${CMAKE_CURRENT_BINARY_DIR}/engine_load.cc reading.cc gated_limit.cc
+          sides/file_origin.cc sides/file_trace.cc sides/file_use.cc sides/side_audit.cc
+          side_check.cc sides/side_environment.cc sides/side_trees.cc
   DEPS         walrus::base walrus::harness_driver walrus::harness_runner walrus::harness_scenario
                nlohmann_json::nlohmann_json
   PRIVATE_DEPS fmt::fmt walrus::harness_metrics walrus::harness_report
@@ -34,6 +36,7 @@ if(WALRUS_BUILD_TESTS AND NOT WALRUS_SANITIZE AND TARGET walrus::wal)
                              ${PROJECT_SOURCE_DIR})
   set_tests_properties(harness.gate PROPERTIES COST 100)
   walrus_harness_script_test(harness.gate_checkout checkout_test.py)
+  walrus_harness_script_test(harness.gate_sides sides/sides_test.py)
   walrus_harness_script_test(harness.gate_pauses gate_pauses_test.py)
   walrus_harness_script_test(harness.command_gate command/command_gate_test.py)
   walrus_harness_script_test(harness.gate_tools command/gate_tools_test.py

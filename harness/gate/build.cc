@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <system_error>
 #include <vector>
@@ -9,6 +10,10 @@
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/program.h"
 #include "harness/driver/shipped_files.h"
+#include "harness/gate/sides/file_origin.h"
+#include "harness/gate/sides/file_trace.h"
+#include "harness/gate/sides/file_use.h"
+#include "harness/gate/sides/side_environment.h"
 #include "harness/report/bundle.h"
 
 namespace walrus::harness {
@@ -17,6 +22,7 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr std::size_t kShortId = 12;
+constexpr const char* kFileUse = "/file-use";
 constexpr const char* kServer = "walrusd";
 constexpr const char* kEngineLoad = "walrus-engine-load";
 
@@ -48,7 +54,8 @@ check_out_submodules() (
             git init -q "./$path"
             git -C "./$path" remote add origin \
                 "$(git config -f "$copy/config" remote.origin.url || echo "$copy")"
-            git -C "./$path" -c protocol.version=2 fetch -q --tags --update-shallow "$copy" "$commit"
+            git -C "./$path" -c protocol.version=2 fetch -q --tags --update-shallow \
+                "$copy" "$commit"
             git -C "./$path" checkout -q --detach "$commit"
         elif ! git submodule update --init -- "$path" </dev/null; then
             echo "cannot check out the submodule $path at $commit; fetch that commit into the" \
@@ -101,10 +108,26 @@ Build build_in(const fs::path& folder, const std::string& typed) {
             .engine_load = find_in(folder, kEngineLoad)};
 }
 
-Result<std::string> run_shell(const std::string& script, const std::vector<std::string>& words) {
-    std::vector<std::string> command = {"sh", "-c", script, "sh"};
+// Runs the script with the arguments `words`, after the words of `command`.
+Result<std::string> run_shell(const std::string& script, const std::vector<std::string>& words,
+                              std::vector<std::string> command = {}) {
+    if (!command.empty()) command.insert(command.begin(), "env");
+    command.insert(command.end(), {"sh", "-c", script, "sh"});
     command.insert(command.end(), words.begin(), words.end());
     return run_program(command);
+}
+
+// Returns false if a program that the cached build ran, such as its compiler, has changed since.
+// It also returns false if the build was not observed, and now can be.
+bool has_current_tools(const std::string& folder) {
+    const auto use = load_file_use(folder + kFileUse);
+    if (!use) return !check_tracing();
+    return std::ranges::all_of(use->executed, [&](const std::string& program) {
+        const FileState& then = use->files.at(program);
+        if (is_within(program, folder) || use->period.changed(then)) return true;
+        const auto now = state_of(program);
+        return now && now->size_bytes == then.size_bytes && now->modified_ns == then.modified_ns;
+    });
 }
 
 std::string last_lines(const std::string& text, std::size_t bytes) {
@@ -157,12 +180,46 @@ Status Builder::check(const std::string& typed) const {
     return commit ? Status() : commit.error();
 }
 
+Result<Build> Builder::resolve(const std::string& typed, const std::string& other) const {
+    auto found = is_commit(typed, other) ? build(typed) : find_build(typed);
+    if (found) found->variables = side_variables(options_.toolchain, found->place);
+    return found;
+}
+
 // What a program depends on besides its source.
 Result<std::string> Builder::recipe() const {
-    if (!options_.command.empty()) return kCheckOut + options_.command;
+    if (!options_.command.empty()) {
+        // A user's build may contain its own absolute path.
+        std::error_code error;
+        return fmt::format("{}\n{}{}", fs::absolute(options_.cache, error).string(), kCheckOut,
+                           options_.command);
+    }
     const auto compiler = run_shell("${CXX:-c++} --version | head -n 1", {});
     if (!compiler) return compiler.error();
     return fmt::format("{}{}{}{}", *compiler, kFlags, kTarget, engine_load_source());
+}
+
+Status Builder::run_build(const std::string& commit, const std::string& folder) const {
+    const bool ours = options_.command.empty();
+    if (ours) WALRUS_RETURN_IF_ERROR(write_engine_load(folder));
+    const std::string steps = ours ? fmt::format("FLAGS=\"{}\"\n{}", kFlags, kBuildWalrus)
+                                   : fmt::format("cd \"$3/source\"\n{}", options_.command);
+    const std::string script = fmt::format("exec >\"$3/build.log\" 2>&1\n{}{}", kCheckOut, steps);
+    const std::vector<std::string> words = {options_.repository, commit, folder};
+    if (ours) {
+        const auto built = run_shell(script, words);
+        return built ? Status() : built.error();
+    }
+    export_variables(side_variables(options_.toolchain, folder + "/source"));
+    const std::int64_t begin_ns = file_time_ns();
+    const auto observer = FileObserver::start(folder + "/traces");
+    const auto built =
+        run_shell(script, words, observer ? observer->prefix() : std::vector<std::string>());
+    // A failed build can leave products behind, too.
+    WALRUS_RETURN_IF_ERROR(remember_period(options_.cache, {begin_ns, file_time_ns()}));
+    const Result<FileUse> use = observer ? observer->finish() : observer.error();
+    if (!built) return built.error();
+    return use ? save_file_use(*use, folder + kFileUse) : Status();
 }
 
 Result<Build> Builder::build(const std::string& revision) const {
@@ -170,30 +227,31 @@ Result<Build> Builder::build(const std::string& revision) const {
     if (!commit) return commit.error();
     const auto how = recipe();
     if (!how) return how.error();
+    WALRUS_RETURN_IF_ERROR(make_directories(options_.cache));
     std::error_code error;
-    const fs::path cache = fs::absolute(options_.cache, error);
-    const fs::path folder = cache / fmt::format("{}-{}", *commit, sha256_hex(*how).substr(0, 8));
-    const std::string done = folder.string() + "/built";
-    if (!fs::exists(done, error)) {
+    std::string key = *how;
+    for (const auto& [name, value] : options_.toolchain) key += fmt::format("\n{}={}", name, value);
+    const std::string hash = sha256_hex(key).substr(0, 8);
+    const std::string folder =
+        fs::canonical(options_.cache, error) / fmt::format("{}-{}", *commit, hash);
+    if (error) return os_error("open", options_.cache, error.value());
+    const bool ours = options_.command.empty();
+    const std::string done = folder + "/built";
+    if (!fs::exists(done, error) || (!ours && !has_current_tools(folder))) {
         fs::remove_all(folder, error);
         WALRUS_RETURN_IF_ERROR(make_directories(folder));
-        const bool ours = options_.command.empty();
-        if (ours) WALRUS_RETURN_IF_ERROR(write_engine_load(folder.string()));
-        const std::string steps = ours ? fmt::format("FLAGS=\"{}\"\n{}", kFlags, kBuildWalrus)
-                                       : fmt::format("cd \"$3/source\"\n{}", options_.command);
-        const std::string log = folder.string() + "/build.log";
-        const auto built =
-            run_shell(fmt::format("exec >\"$3/build.log\" 2>&1\n{}{}", kCheckOut, steps),
-                      {options_.repository, *commit, folder.string()});
-        if (!built) {
-            return Error{Errc::kIo,
-                         fmt::format("{} does not build:\n{}(full output: {})", revision,
-                                     last_lines(read_whole_file(log).value_or(""), 1500), log)};
+        if (const Status built = run_build(*commit, folder); !built) {
+            const std::string log = folder + "/build.log";
+            const std::string output = read_whole_file(log).value_or(built.error().message);
+            return Error{Errc::kIo, fmt::format("{} does not build:\n{}(full output: {})", revision,
+                                                last_lines(output, 1500), log)};
         }
         WALRUS_RETURN_IF_ERROR(write_whole_file(done, *how));
     }
-    Build build = build_in(options_.command.empty() ? folder : folder / "source", revision);
+    Build build = build_in(ours ? folder : folder + "/source", revision);
     build.commit = *commit;
+    build.folder = folder;
+    if (!ours) build.file_use = folder + kFileUse;
     return build;
 }
 

@@ -24,13 +24,13 @@ class Checkout(unittest.TestCase):
         subprocess.run(["sh", "-ec", script], cwd=self.work, check=True, capture_output=True)
 
     def repository(self, name, file="result"):
-        """Creates a repository whose file holds a benchmark result."""
+        """Creates a repository whose file is a script that prints a benchmark result."""
         self.shell(f"""git init -q -b main {name}; cd {name}; mkdir -p $(dirname {file})
-                       echo BenchmarkA 1 100 ns/op >{file}; git add .; git commit -qm first""")
+                       echo echo BenchmarkA 1 100 ns/op >{file}; git add .; git commit -qm first""")
 
     def expect(self, code, file, *sides, directory="app"):
         done = subprocess.run([HARNESS, "gate", *sides, "--build", "true", "--format", "go",
-                               "--run", f"cat {{side}}/{file}", "--quiet"], check=False,
+                               "--run", f"sh {{side}}/{file}", "--quiet"], check=False,
                               cwd=self.work / directory, text=True, capture_output=True)
         self.assertEqual(done.returncode, code, done.stdout + done.stderr)
         return done.stdout + done.stderr

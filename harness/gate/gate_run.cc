@@ -15,6 +15,7 @@
 #include "harness/gate/counter.h"
 #include "harness/gate/engine_program.h"
 #include "harness/gate/gate_words.h"
+#include "harness/gate/side_check.h"
 #include "harness/metrics/paced_clock.h"
 #include "harness/report/summary.h"
 #include "harness/runner/run_identity.h"
@@ -79,13 +80,14 @@ public:
         result_.head = subject_.head;
         result_.calibrates = options_.calibrate;
         result_.notes = subject_.accepted.problems;
+        check_distinct_sides(subject_, result_);
         if (!subject_.measure_commands && options_.counts) {
             count("engine", &Counter::engine, &Build::engine_load);
             count("server", &Counter::server, &Build::walrusd);
         }
         if (!subject_.measure_commands && options_.times) measure();
         if (subject_.measure_commands) measure_commands();
-        note_unused_acceptance();
+        if (result_.end() != GateEnd::kNothing) note_unused_acceptance();
         result_.interrupted = noted_signal() != 0;
         result_.elapsed_ns = now_ns() - begin_ns;
         return std::move(result_);
@@ -115,6 +117,7 @@ private:
     }
 
     void measure() {
+        if (!check_system_sides(subject_, rows_, registry_, workspace_, options_, result_)) return;
         for (const GateRow& row : rows_) {
             GatedRow gated{.id = row.id,
                            .name = row.row.name,
@@ -231,15 +234,18 @@ private:
                 "raise the row's duration, so that every pair includes its pauses",
                 row.name, loss * 100));
         }
-        const auto ignores_build = [&](const GateRow& row) {
-            const auto system = system_on(row.system, subject_.head);
-            return system && !is_engine(*system) && system->settings == row.system.settings;
-        };
-        if (subject_.base.typed == subject_.head.typed ||
-            !std::ranges::all_of(rows_, ignores_build))
-            return;
+        if (subject_.base.typed == subject_.head.typed) return;
+        bool has_measured = false;
+        for (std::size_t i = 0; i < rows_.size(); ++i) {
+            if (!result_.rows[i].left_out.empty()) continue;
+            const auto system = system_on(rows_[i].system, subject_.head);
+            if (!system || is_engine(*system) || system->settings != rows_[i].system.settings)
+                return;
+            has_measured = true;
+        }
+        if (!has_measured) return;
         result_.add_doubt(
-            "no setting of the scenario has {side}, so the gate measured the same system twice");
+            "no setting of a measured row has {side}, so the gate measured the same system twice");
     }
 
     // Warns as soon as the rows' first pairs show that the budget is too short.

@@ -46,6 +46,7 @@ struct GateSubject {
     Build head;
     Scenario scenario;
     AcceptedLosses accepted;
+    BuildOptions build_options = {};
     // If it is set, it measures instead of the scenario.  It gets a directory for temporary files.
     std::function<void(const GateSubject&, const std::string&, GateResult&)> measure_commands = {};
 };

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "harness/gate/engine_program.h"
+#include "harness/gate/sides/side_environment.h"
 #include "harness/runner/runner.h"
 #include "harness/runner/topic_cleanup.h"
 
@@ -136,9 +137,14 @@ private:
 class WholeSide final : public Side {
 public:
     WholeSide(const SidePlan& plan, const SystemSpec& system, const SideTools& tools)
-        : row_(plan.row), job_(job_of(plan, system, "")), label_(plan.label), tools_(tools) {}
+        : row_(plan.row),
+          variables_(plan.build.variables),
+          job_(job_of(plan, system, "")),
+          label_(plan.label),
+          tools_(tools) {}
 
     Result<Reading> turn(std::uint64_t) override {
+        export_variables(variables_);
         const Measure measure = row_.row.measure;
         // Their figure comes from the process that opens what the writer left.
         if (measure != Measure::kScan && measure != Measure::kRestart) return write_only();
@@ -162,6 +168,7 @@ private:
     }
 
     const GateRow& row_;
+    const Variables variables_;
     const Job job_;
     const std::string label_;
     const SideTools tools_;
@@ -177,6 +184,7 @@ Result<std::unique_ptr<Side>> start_side(const SidePlan& plan, const SideTools& 
     auto path = tools.workspace.make_directory(plan.label);
     if (!path) return std::move(path).error();
     Directory directory(job_of(plan, *system, *path), tools);
+    export_variables(plan.build.variables);
     return is_engine(*system) ? EngineSide::start(plan, *system, tools, std::move(directory))
                               : SystemSide::start(plan, *system, tools, std::move(directory));
 }

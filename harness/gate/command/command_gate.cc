@@ -12,6 +12,7 @@
 #include "harness/driver/secrets.h"
 #include "harness/gate/command/benchmark_presence.h"
 #include "harness/gate/gate_words.h"
+#include "harness/gate/side_check.h"
 #include "harness/metrics/paced_clock.h"
 #include "harness/report/bundle.h"
 #include "harness/runner/child_process.h"
@@ -82,6 +83,7 @@ public:
           subject_(subject),
           options_(options),
           meter_(directory, options.rules.budget_ns),
+          sides_(subject, directory),
           result_(result),
           histories_(commands.size()) {}
 
@@ -90,9 +92,10 @@ public:
             // A benchmark tool chooses its number of iterations by the clock, so counts would vary.
             if (commands_[i].format == OutputFormat::kTime) count(i);
         }
-        if (!options_.times) return;
+        if (!options_.times) return check_counted_sides();
         const std::uint64_t begin_ns = machine_clock().monotonic_ns();
         warm_up();
+        if (used_wrong_file_) return;
         if (noted_signal() == 0) measure(begin_ns);
         judge_missing_results();
         add_known_errors(
@@ -156,6 +159,26 @@ private:
         return pair;
     }
 
+    // Runs the command on both builds, and checks that each build ran its own code.
+    CommandPair take_observed_pair(std::size_t index) {
+        meter_.observe_with(&sides_);
+        CommandPair pair = take_pair(index, false);
+        meter_.observe_with(nullptr);
+        if (pair.base && pair.head && noted_signal() == 0)
+            used_wrong_file_ = !sides_.judge(label_of(index), commands_[index].text, result_);
+        return pair;
+    }
+
+    // Checks the counted commands, which have no warm-up pair if nothing is timed.
+    void check_counted_sides() {
+        for (std::size_t i = 0; i < result_.programs.size() && noted_signal() == 0; ++i) {
+            const CommandPair pair = take_observed_pair(i);
+            if (pair.base && pair.head) continue;
+            result_.add_doubt(fmt::format("{}: the command failed under strace: {}", label_of(i),
+                                          (pair.base ? pair.head : pair.base).error().message));
+        }
+    }
+
     // Runs only the benchmarks of the suspected rows.  Returns nothing if the caller must run all.
     std::optional<CommandPair> take_confirming_pair(const Session& session, std::size_t index,
                                                     bool head_first) {
@@ -204,17 +227,23 @@ private:
 
     // Runs a first pair of each command, which names the rows.  Its values are not used.
     void warm_up() {
-        std::vector<std::uint64_t> pair_ns;
         for (std::size_t i = 0; i < commands_.size(); ++i) {
             options_.progress(label_of(i) + ": warming up");
             const std::uint64_t begin_ns = machine_clock().monotonic_ns();
-            const CommandPair pair = take_pair(i, false);
-            if (noted_signal() != 0) return;
-            pair_ns.push_back(machine_clock().monotonic_ns() - begin_ns);
+            const CommandPair pair = take_observed_pair(i);
+            if (noted_signal() != 0 || used_wrong_file_) return;
+            pair_ns_.push_back(machine_clock().monotonic_ns() - begin_ns);
             record_presence(i, pair);
         }
-        budget_warning_ = budget_warning(pair_ns, options_.rules);
-        if (!budget_warning_.empty()) options_.progress(budget_warning_);
+        budget_warning_ = budget_warning(pair_ns_, options_.rules);
+    }
+
+    // Replaces the duration of a command's warm-up, which was traced, with that of its first pair.
+    void check_budget(std::size_t index, std::uint64_t took_ns) {
+        pair_ns_[index] = took_ns;
+        budget_warning_ = budget_warning(pair_ns_, options_.rules);
+        if (index + 1 == commands_.size() && !budget_warning_.empty())
+            options_.progress(budget_warning_);
     }
 
     // Returns the name by which Perf-Accept knows a row.  A hash follows if the letters and digits
@@ -299,6 +328,8 @@ private:
             const bool head_first = selected ? next->head_first : orders[pairs_taken[index]++];
             const CommandPair pair = selected ? *selected : take_pair(index, head_first);
             if (noted_signal() != 0) break;
+            if (!selected && pairs_taken[index] == 1)
+                check_budget(index, machine_clock().monotonic_ns() - pair_begin_ns);
             if (!selected) record_presence(index, pair);
             const std::size_t undecided =
                 add_pair(session, index, pair,
@@ -358,7 +389,10 @@ private:
     const std::vector<BenchmarkCommand>& commands_;
     const GateSubject& subject_;
     const GateOptions& options_;
-    const CommandMeter meter_;
+    CommandMeter meter_;
+    SideCheck sides_;
+    bool used_wrong_file_ = false;
+    std::vector<std::uint64_t> pair_ns_;  // The duration of one pair of each command.
     GateResult& result_;
     std::vector<RowSource> sources_;          // One for each row of the result.
     std::vector<CommandHistory> histories_;   // One for each command.

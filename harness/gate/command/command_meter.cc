@@ -11,6 +11,8 @@
 #include "harness/driver/settings.h"
 #include "harness/driver/supervised_process.h"
 #include "harness/gate/counts.h"
+#include "harness/gate/side_check.h"
+#include "harness/gate/sides/side_environment.h"
 #include "harness/metrics/paced_clock.h"
 #include "harness/runner/child_process.h"
 
@@ -77,6 +79,7 @@ Result<CommandMeter::Execution> CommandMeter::execute(std::vector<std::string> p
     // The output of a command that is only timed may be huge, and storing it would distort the
     // time.
     const bool keeps_output = command.format != OutputFormat::kTime;
+    export_variables(build.variables);
     PacedClock& clock = machine_clock();
     const std::uint64_t begin_ns = clock.monotonic_ns();
     const auto process = SupervisedProcess::start({.arguments = std::move(prefix),
@@ -101,10 +104,12 @@ Result<std::vector<BenchmarkFigure>> CommandMeter::measure(
     const BenchmarkCommand& command, const Build& build,
     const BenchmarkSelection* selection) const {
     std::vector<std::string> prefix;
+    if (check_ != nullptr) prefix = check_->begin_run();
     if (command.format == OutputFormat::kGoogleBenchmark) {
-        prefix = {"/usr/bin/env", "BENCHMARK_FORMAT=json"};
+        prefix.insert(prefix.end(), {"/usr/bin/env", "BENCHMARK_FORMAT=json"});
     }
     const auto run = execute(std::move(prefix), command, build, selection);
+    if (check_ != nullptr) check_->end_run(build);
     if (!run) return run.error();
     if (command.format == OutputFormat::kTime) {
         return std::vector<BenchmarkFigure>{

@@ -10,6 +10,8 @@
 
 namespace walrus::harness {
 
+class SideCheck;
+
 struct BenchmarkCommand {
     std::string text;  // With the placeholders {side} and {result}.
     OutputFormat format = OutputFormat::kTime;
@@ -32,6 +34,8 @@ public:
     // Runs the command under callgrind, and returns the instructions of all its processes.
     Result<std::uint64_t> count_instructions(const BenchmarkCommand& command,
                                              const Build& build) const;
+    // Lets `check` observe the following runs, which slows them down.  Null ends that.
+    void observe_with(SideCheck* check) { check_ = check; }
 
 private:
     struct Execution;
@@ -42,6 +46,7 @@ private:
 
     const std::string directory_;
     const std::uint64_t timeout_ns_;
+    SideCheck* check_ = nullptr;
 };
 
 }  // namespace walrus::harness
