@@ -15,18 +15,23 @@ walrus_room(harness_gate COLD
           meter.cc session.cc side.cc signed_rank.cc command/benchmark_output.cc
           command/command_gate.cc command/command_meter.cc command/benchmark_presence.cc
           command/embedded_json.cc command/benchmark_figure.cc command/benchmark_selection.cc
-          command/tool_results.cc
+          command/tool_results.cc command/go_results.cc command/jmh_results.cc
+          command/stored_results.cc
           ${CMAKE_CURRENT_BINARY_DIR}/engine_load.cc reading.cc gated_limit.cc
   DEPS         walrus::base walrus::harness_driver walrus::harness_runner walrus::harness_scenario
-               nlohmann_json::nlohmann_json
+               walrus::harness_stats nlohmann_json::nlohmann_json
   PRIVATE_DEPS fmt::fmt walrus::harness_metrics walrus::harness_report
-               walrus::harness_stats
   TESTS        accept_test.cc calibration_test.cc counts_test.cc decision_test.cc
                gate_result_test.cc meter_test.cc session_test.cc signed_rank_test.cc
                command/benchmark_output_test.cc command/benchmark_selection_test.cc
-               command/tool_results_test.cc
+               command/tool_results_test.cc command/real_outputs_test.cc
   TEST_DEPS    walrus::testing
 )
+
+if(WALRUS_BUILD_TESTS)
+  walrus_build_paths(walrus_harness_gate_test
+    WALRUS_TOOL_OUTPUTS=${CMAKE_CURRENT_SOURCE_DIR}/command/testdata)
+endif()
 
 # valgrind does not run what has a sanitizer in it.
 if(WALRUS_BUILD_TESTS AND NOT WALRUS_SANITIZE AND TARGET walrus::wal)

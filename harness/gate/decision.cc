@@ -13,7 +13,6 @@ namespace {
 
 constexpr std::size_t kDraws = 200;
 constexpr double kOftenEnough = 0.9;
-constexpr double kIntervalTail = 0.025;
 
 double alarm_level_of_a_look(const DecisionRules& rules) {
     return rules.alarm_level / static_cast<double>(rules.looks.size());

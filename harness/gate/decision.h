@@ -29,6 +29,9 @@ struct DecisionRules {
     std::vector<std::uint32_t> looks = {10, 20, 40};  // Numbers of pairs, rising.
 };
 
+// The chance that a change lies beyond one end of its 95 % interval.
+inline constexpr double kIntervalTail = 0.025;
+
 // Shares, not logarithms: -0.12 is a loss of 12 %.
 struct Change {
     double value = 0;

@@ -8,6 +8,7 @@
 
 #include "harness/gate/gate_words.h"
 #include "harness/report/svg.h"
+#include "harness/stats/stats.h"
 
 namespace walrus::harness {
 namespace {
@@ -32,6 +33,32 @@ nlohmann::json json_of(const std::optional<Calibration>& calibration) {
 // JSON has no infinity, which is where an interval of few pairs ends.
 nlohmann::json number_or_null(double number) {
     return std::isfinite(number) ? nlohmann::json(number) : nlohmann::json(nullptr);
+}
+
+nlohmann::json json_of(const std::optional<StoredFigures>& stored) {
+    if (!stored) return nullptr;
+    return {{"base", stored->base},
+            {"head", stored->head},
+            {"base_samples", stored->base_samples},
+            {"head_samples", stored->head_samples}};
+}
+
+// Returns the metrics and the new or removed benchmarks that have no influence on the verdict.
+nlohmann::json unjudged_json(const GateResult& result) {
+    nlohmann::json list = nlohmann::json::array();
+    const auto add = [&](const UnjudgedMetric& each) {
+        list.push_back({{"benchmark", each.benchmark},
+                        {"metric", each.metric},
+                        {"unit", each.unit},
+                        {"base", number_or_null(each.base.empty() ? NAN : median(each.base))},
+                        {"head", number_or_null(each.head.empty() ? NAN : median(each.head))},
+                        {"reason", each.reason}});
+    };
+    std::ranges::for_each(result.unjudged, add);
+    for (const GatedRow& row : result.rows) {
+        if (!row.left_out.empty() && !row.required) add({row.name, "", "", row.left_out});
+    }
+    return list;
 }
 
 nlohmann::json json_of(const GatedRow& row) {
@@ -73,11 +100,12 @@ nlohmann::json json_of(const GatedRow& row) {
             {"why", row.outcome.why},
             {"change",
              {{"value", change.value},
-              {"low", number_or_null(change.low)},
-              {"high", number_or_null(change.high)},
+              {"low", number_or_null(row.has_interval ? change.low : NAN)},
+              {"high", number_or_null(row.has_interval ? change.high : NAN)},
               {"sees_loss", change.sees_loss},
               {"pairs", change.pairs}}},
             {"expectations", limits},
+            {"stored", json_of(row.stored)},
             {"pairs", pairs}};
 }
 
@@ -174,6 +202,7 @@ nlohmann::json gate_json(const GateResult& result) {
             {"head", json_of(result.head)},
             {"notes", result.notes},
             {"counted", programs},
+            {"not_judged", unjudged_json(result)},
             {"rows", rows}};
 }
 

@@ -57,6 +57,24 @@ inline bool limits_rise(FigureUnit unit) {
     return unit == FigureUnit::kInverseAllocations || unit == FigureUnit::kInverseAmount;
 }
 
+// The figures of a row whose results come from stored files, and not from pairs of runs.
+struct StoredFigures {
+    double base = 0;
+    double head = 0;
+    std::size_t base_samples = 0;  // It is 0 if the file has a single value.
+    std::size_t head_samples = 0;
+};
+
+// A metric that a benchmark tool reported, and that has no influence on the verdict.
+struct UnjudgedMetric {
+    std::string benchmark;
+    std::string metric;
+    std::string unit;
+    std::string reason;
+    std::vector<double> base = {};  // The finite values of all runs.
+    std::vector<double> head = {};
+};
+
 struct GatedRow {
     std::string id;           // What Perf-Accept calls it.
     std::string name;         // Of the scenario's row, and its system where it has several.
@@ -74,6 +92,8 @@ struct GatedRow {
     bool vanished = false;  // The row failed because only the base has the benchmark.
     bool is_tail = false;   // The row compares a p99 or a mean latency of another row.
     std::vector<GatedLimit> limits = {};
+    std::optional<StoredFigures> stored = {};
+    bool has_interval = true;  // It is false if the values have no samples, or never varied.
 };
 
 // Sets the row's threshold to `bar`, or to the accepted regression if that is larger.  Both limit
@@ -124,6 +144,7 @@ struct GateResult {
     std::string cost_unit = "record";  // What the counted costs refer to: a "record" or a "run".
     std::vector<CountedProgram> programs;
     std::vector<GatedRow> rows;
+    std::vector<UnjudgedMetric> unjudged;
     bool has_doubts = false;
 
     // Adds a note that keeps the gate from passing.

@@ -4,11 +4,13 @@
 
 #include <algorithm>
 #include <cmath>
+#include <map>
 
 #include "harness/driver/settings.h"
 #include "harness/gate/gate_words.h"
 #include "harness/report/escape.h"
 #include "harness/report/tables.h"
+#include "harness/stats/stats.h"
 
 namespace walrus::harness {
 namespace {
@@ -31,6 +33,12 @@ std::string revision_text(const Build& build) {
     return build.commit.empty() || build.commit == build.typed
                ? build.typed
                : fmt::format("{} ({})", build.typed, build.commit);
+}
+
+// Returns false if all rows come from stored files, for which no detectable regression is known.
+bool has_pairs(const GateResult& result) {
+    return !std::ranges::all_of(result.rows,
+                                [](const GatedRow& row) { return row.stored.has_value(); });
 }
 
 std::string detectable_text(const GatedRow& row) {
@@ -135,6 +143,51 @@ std::string terminal_table(const std::string& title, const std::vector<Measured>
     return text;
 }
 
+// Returns the metric's change as a share.  It is NaN if a build lacks the metric.
+double unjudged_change(const UnjudgedMetric& each) {
+    if (each.base.empty() || each.head.empty()) return NAN;
+    const double base = median(each.base);
+    const double head = median(each.head);
+    return base == head ? 0 : (head - base) / std::abs(base);
+}
+
+// Returns a table of the metrics that were not judged, or nothing if there are none.  Benchmarks
+// with the same metric share one line, which shows the benchmark with the largest change.
+std::vector<Cells> unjudged_table(const GateResult& result) {
+    if (result.unjudged.empty()) return {};
+    std::map<Cells, std::vector<const UnjudgedMetric*>> groups;
+    for (const UnjudgedMetric& each : result.unjudged)
+        groups[{each.reason, each.metric}].push_back(&each);
+    const auto size_of_change = [](const UnjudgedMetric* each) {
+        const double change = unjudged_change(*each);
+        return std::isnan(change) ? -1 : std::abs(change);
+    };
+    std::vector<Cells> table = {{"not judged", "base", "head", "change", "reason"}};
+    for (const auto& [key, group] : groups) {
+        const UnjudgedMetric& shown = *std::ranges::max(group, {}, size_of_change);
+        const auto typical = [&](const std::vector<double>& values) {
+            return values.empty()
+                       ? ""
+                       : gate_figure_text(FigureUnit::kAmount, median(values), shown.unit);
+        };
+        const double change = unjudged_change(shown);
+        const std::string others =
+            group.size() > 1 ? fmt::format(" (largest change of {})", group.size()) : "";
+        table.push_back({fmt::format("{} {}{}", shown.benchmark, shown.metric, others),
+                         typical(shown.base), typical(shown.head),
+                         std::isfinite(change) ? percent(change) : "", shown.reason});
+    }
+    return table;
+}
+
+std::string unjudged_markdown(const GateResult& result) {
+    const std::vector<Cells> table = unjudged_table(result);
+    if (table.empty()) return "";
+    std::string text = "\n" + markdown_row(table.front()) + "|---|--:|--:|--:|---|\n";
+    for (std::size_t i = 1; i < table.size(); ++i) text += markdown_row(table[i]);
+    return text;
+}
+
 // Returns a sentence for each expectation, followed by the notes.
 std::vector<std::string> remarks_of(const GateResult& result) {
     std::vector<std::string> remarks;
@@ -208,6 +261,7 @@ std::string gate_headline(const GateResult& result) {
                           std::ranges::count_if(costs_of(result), &Measured::is_accepted);
     add(static_cast<int>(accepted), "accepted loss", "accepted losses");
     add(all.improved, "improvement", "improvements");
+    add(static_cast<int>(result.unjudged.size()), "metric not judged", "metrics not judged");
     return fmt::format("{}", fmt::join(parts, ", "));
 }
 
@@ -220,11 +274,12 @@ std::string gate_markdown(const GateResult& result) {
     }
     std::string text = fmt::format("**Performance: {}**\n", gate_headline(result));
     text += markdown_table("changed or inconclusive", notable, false) + how_to_accept(result);
+    text += unjudged_markdown(result);
     for (const std::string& note : remarks_of(result)) text += "\n" + markdown_text(note) + "\n";
     text +=
         fmt::format("\n<details><summary>All results: {} timed rows, {} costs per {}</summary>\n",
                     rows.size(), costs.size(), result.cost_unit);
-    text += markdown_table("row", rows, true) +
+    text += markdown_table("row", rows, has_pairs(result)) +
             markdown_table("cost per " + result.cost_unit, costs, false);
     return text + fmt::format("\n{} against {}, {}. To repeat it:\n\n{}</details>\n",
                               markdown_text(revision_text(result.head)),
@@ -236,8 +291,10 @@ std::string gate_markdown(const GateResult& result) {
 std::string gate_text(const GateResult& result) {
     std::string text = fmt::format("{}: {} against {}\n", gate_headline(result),
                                    revision_text(result.head), revision_text(result.base));
-    text += terminal_table("row", rows_of(result), true);
+    text += terminal_table("row", rows_of(result), has_pairs(result));
     text += terminal_table("cost per " + result.cost_unit, costs_of(result), false);
+    if (const auto table = unjudged_table(result); !table.empty())
+        text += "\n" + align_columns(table, table.front().size());
     for (const std::string& note : remarks_of(result)) text += "\n" + note + "\n";
     return text;
 }

@@ -120,7 +120,10 @@ std::string pair_text(FigureUnit unit, const MeasuredPair& pair) {
 
 std::string change_text(const GatedRow& row) {
     const Change& change = row.outcome.change;
-    if (change.pairs == 0) return "";
+    if (change.pairs == 0 && !row.stored) return "";
+    const auto interval = [&](double low, double high) {
+        return row.has_interval ? fmt::format(" [{}, {}]", bound(low), bound(high)) : "";
+    };
     const bool is_allocations = row.unit == FigureUnit::kInverseAllocations;
     if (is_allocations && change.value < 0 && middles_of(row).base == amount(0))
         return "up from zero";
@@ -128,16 +131,15 @@ std::string change_text(const GatedRow& row) {
     if (row.unit == FigureUnit::kInverseAmount) {
         const std::string zero = gate_figure_text(row.unit, 1 / kZeroAmount, row.unit_name);
         if (change.value < 0 && middles_of(row).base == zero) return "up from zero";
-        return fmt::format("{} [{}, {}]", percent(growth(change.value)), bound(growth(change.high)),
-                           bound(growth(change.low)));
+        return percent(growth(change.value)) + interval(growth(change.high), growth(change.low));
     }
     if (is_allocations || row.unit == FigureUnit::kInverseBytes) {
-        return fmt::format("{} {} [{}, {}]", is_allocations ? "allocated" : "memory",
-                           percent(growth(change.value)), bound(growth(change.high)),
-                           bound(growth(change.low)));
+        return fmt::format("{} {}{}", is_allocations ? "allocated" : "memory",
+                           percent(growth(change.value)),
+                           interval(growth(change.high), growth(change.low)));
     }
-    return fmt::format("{}{} [{}, {}]", row.unit == FigureUnit::kInverseSeconds ? "speed " : "",
-                       percent(change.value), bound(change.low), bound(change.high));
+    return fmt::format("{}{}{}", row.unit == FigureUnit::kInverseSeconds ? "speed " : "",
+                       percent(change.value), interval(change.low, change.high));
 }
 
 Middles middles_of(const GatedRow& row) {
@@ -146,8 +148,9 @@ Middles middles_of(const GatedRow& row) {
     for (const MeasuredPair& pair : row.pairs) {
         if (!pair.retaken && pair.confirms == confirmed) pairs.push_back({pair.base, pair.head});
     }
-    if (pairs.empty()) return {};
-    const PairedFigures figures = paired_figures(pairs, 1 + row.outcome.change.value);
+    if (pairs.empty() && !row.stored) return {};
+    const PairedFigures figures = row.stored ? PairedFigures{row.stored->base, row.stored->head}
+                                             : paired_figures(pairs, 1 + row.outcome.change.value);
     return {.base = gate_figure_text(row.unit, figures.base, row.unit_name),
             .head = gate_figure_text(row.unit, figures.head, row.unit_name)};
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <numbers>
 #include <utility>
 
 #include "walrus/base/assert.h"
@@ -45,7 +46,65 @@ std::size_t order_statistic_trim(std::size_t n, double confidence) {
     return trim;
 }
 
+// Returns the upper quantile of Student's t distribution.  With t = sqrt(freedom) * tan(angle), the
+// probability within +-t is a finite series (Abramowitz and Stegun, 26.7.3 and 26.7.4).
+double student_t_above(double level, int freedom) {
+    const bool is_odd = freedom % 2 == 1;
+    const auto within = [&](double angle) {
+        const double cosine = std::cos(angle);
+        double term = is_odd ? cosine : 1;
+        double sum = 0;
+        for (int power = freedom % 2; power <= freedom - 2; power += 2) {
+            sum += term;
+            term *= cosine * cosine * (power + 1) / (power + 2);
+        }
+        sum *= std::sin(angle);
+        return is_odd ? 2 / std::numbers::pi * (angle + sum) : sum;
+    };
+    double low = 0;
+    double high = std::numbers::pi / 2;
+    for (int step = 0; step < 50; ++step) {
+        const double middle = (low + high) / 2;
+        (within(middle) < 1 - 2 * level ? low : high) = middle;
+    }
+    return std::sqrt(freedom) * std::tan(high);
+}
+
 }  // namespace
+
+StandardError standard_error(double mean, double standard_deviation, double samples) {
+    constexpr double kMaxSamples = 1e15;
+    if (!(samples >= 2 && samples < kMaxSamples && standard_deviation >= 0)) return {};
+    const double relative =
+        standard_deviation == 0 ? 0 : standard_deviation / std::sqrt(samples) / std::abs(mean);
+    if (!std::isfinite(relative)) return {};
+    return {.relative = relative, .samples = static_cast<std::size_t>(samples)};
+}
+
+StandardError standard_error(const std::vector<double>& samples) {
+    if (samples.size() < 2) return {};
+    const auto count = static_cast<double>(samples.size());
+    // Summing the differences from the first sample gives exactly 0 for equal samples.
+    double shift = 0;
+    for (const double sample : samples) shift += sample - samples.front();
+    const double mean = samples.front() + shift / count;
+    double squares = 0;
+    for (const double sample : samples) squares += (sample - mean) * (sample - mean);
+    return standard_error(mean, std::sqrt(squares / (count - 1)), count);
+}
+
+double welch_margin(const StandardError& first, const StandardError& second, double level) {
+    WALRUS_ASSERT(first.is_known() && second.is_known());
+    constexpr double kMaxFreedom = 1000;  // More degrees of freedom hardly change the quantile.
+    const double combined = std::hypot(first.relative, second.relative);
+    if (combined == 0) return 0;
+    const auto weight = [&](const StandardError& error) {
+        return std::pow(error.relative / combined, 4) / static_cast<double>(error.samples - 1);
+    };
+    const double freedom =
+        std::clamp(1 / (weight(first) + weight(second)) + 1e-9, 1.0, kMaxFreedom);
+    return combined * student_t_above(level, static_cast<int>(freedom));
+}
 
 double median(std::vector<double> values) {
     return quantile(std::move(values), 0.5);

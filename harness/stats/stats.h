@@ -15,6 +15,21 @@ double quantile(std::vector<double> values, double q);
 // Of positive values; 0 for an empty list or when one is not positive.
 double geometric_mean(const std::vector<double>& values);
 
+// The precision of a mean, as estimated from its samples.
+struct StandardError {
+    double relative = 0;      // The standard error divided by the mean.
+    std::size_t samples = 0;  // Nothing is known with fewer than two samples.
+
+    bool is_known() const { return samples >= 2; }
+    bool operator==(const StandardError&) const = default;
+};
+// Both return an unknown error for fewer than two samples, or for numbers that are not finite.
+StandardError standard_error(const std::vector<double>& samples);
+StandardError standard_error(double mean, double standard_deviation, double samples);
+// Returns the margin that the logarithm of the ratio of two independent means exceeds on one side
+// with the probability `level`, by Welch's t-test.  Both errors must be known.
+double welch_margin(const StandardError& first, const StandardError& second, double level);
+
 // A ratio with the interval that holds it with `confidence`.
 struct Ratio {
     double value = 0;

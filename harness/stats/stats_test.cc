@@ -231,5 +231,15 @@ TEST(MannWhitney, TiesAndManyValuesUseTheNormalApproximation) {
     EXPECT_GT(mann_whitney_p(low, low), 0.9);
 }
 
+TEST(WelchMargin, FollowsTheTableOfStudentsT) {
+    for (const auto& [samples, t] :
+         {std::pair<std::size_t, double>{2, 12.706}, {3, 4.303}, {6, 2.571}, {31, 2.042}})
+        EXPECT_NEAR(welch_margin({1, samples}, {0, 5}, 0.025), t, 1e-3);
+    // Two equal errors of five samples each have eight degrees of freedom.
+    EXPECT_NEAR(welch_margin({0.1, 5}, {0.1, 5}, 0.01), 2.896 * 0.14142, 1e-3);
+    EXPECT_EQ(standard_error({0.1, 0.1, 0.1}), (StandardError{0, 3}));
+    EXPECT_FALSE(standard_error({7}).is_known());
+}
+
 }  // namespace
 }  // namespace walrus::harness

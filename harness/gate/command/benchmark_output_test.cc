@@ -14,6 +14,7 @@ FigureLines parsed_lines(OutputFormat format, std::string_view text) {
     if (!figures) return {"error"};
     FigureLines lines;
     for (const BenchmarkFigure& figure : *figures) {
+        if (!figure.unjudged.empty()) continue;
         lines.push_back(
             figure.title() + ": " +
             (figure.error.empty() ? gate_figure_text(figure.unit, figure.value) : figure.error));
@@ -99,10 +100,10 @@ TEST(BenchmarkOutput, GoResultsKeepTheirNamesAmongPrintedText) {
         "no newlineBenchmarkA-2 \tone\nBenchmarkA has started\n 10\t 5 ns/op\t 3 allocs/op\n"
         "    a_test.go:9: expected 7 ns/op\n"
         "--- SKIP: BenchmarkB\n"
-        "BenchmarkC-2 \t 10\t 4 hits/op\n";
+        "BenchmarkC-2 \tgave up after 4 attempts\n";
     EXPECT_EQ(parsed_lines(OutputFormat::kGo, text),
               (FigureLines{"BenchmarkA-2: 5.0000 ns", "BenchmarkA-2 allocations: 3.00",
-                           "BenchmarkB: it was skipped", "BenchmarkC-2: it reports no ns/op"}));
+                           "BenchmarkB: it was skipped", "BenchmarkC-2: it reports no result"}));
 }
 
 TEST(BenchmarkOutput, JmhAllocationsOfLessThanOneByteAreZero) {

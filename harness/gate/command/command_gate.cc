@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cmath>
 #include <filesystem>
 #include <map>
 #include <optional>
@@ -11,6 +12,7 @@
 #include "harness/driver/command_template.h"
 #include "harness/driver/secrets.h"
 #include "harness/gate/command/benchmark_presence.h"
+#include "harness/gate/command/stored_results.h"
 #include "harness/gate/gate_words.h"
 #include "harness/metrics/paced_clock.h"
 #include "harness/report/bundle.h"
@@ -30,6 +32,8 @@ struct CommandPair {
     Result<FiguresByName> base = FiguresByName{};
     Result<FiguresByName> head = FiguresByName{};
     std::vector<std::string> names = {};  // Of both builds, in the order of their output.
+    std::string base_text = {};           // The results as the tool wrote them.
+    std::string head_text = {};
 };
 
 // How a pair was run.
@@ -53,16 +57,36 @@ struct CommandHistory {
     std::set<std::string> titles;
     CommandPair complete = {};  // The last pair that ran all benchmarks.
     bool can_select = true;     // It is false once a run of selected benchmarks has failed.
+    bool is_stored = false;     // A build's results are stored, so `complete` decides the rows.
+    std::map<std::string, std::size_t> unjudged;  // Indexes into GateResult::unjudged, by title.
     std::string retried_error;  // A failure of the head after which another attempt succeeded.
 };
 
-// Returns the figure with that title, or null.
+// Returns the figure with that title, or null if it is absent or unjudged.
 const BenchmarkFigure* figure_in(const Result<FiguresByName>& figures, const std::string& title) {
-    return figures && figures->contains(title) ? &figures->at(title) : nullptr;
+    const bool is_judged =
+        figures && figures->contains(title) && figures->at(title).unjudged.empty();
+    return is_judged ? &figures->at(title) : nullptr;
 }
 
 bool has_result(const BenchmarkFigure* figure) {
     return figure != nullptr && figure->error.empty();
+}
+
+// Returns why the figures of a pair cannot be compared, or "".
+std::string why_incomparable(const BenchmarkFigure* base, const BenchmarkFigure* head) {
+    if (!has_result(base) || !has_result(head)) return "a run gave no result";
+    if (!base->has_unit_of(*head)) return "the builds report different units or directions";
+    if (base->exit_codes == head->exit_codes) return "";
+    return fmt::format("the timed command exits with {} in the base, and with {} in the head",
+                       base->exit_codes, head->exit_codes);
+}
+
+// Returns true if the row has pairs, and each build reported the same value in all of them.
+bool is_constant(const GatedRow& row) {
+    return !row.pairs.empty() && std::ranges::all_of(row.pairs, [&](const MeasuredPair& pair) {
+        return pair.base == row.pairs.front().base && pair.head == row.pairs.front().head;
+    });
 }
 
 std::string calibration_key(const GatedRow& row) {
@@ -70,7 +94,7 @@ std::string calibration_key(const GatedRow& row) {
 }
 
 std::optional<CalibrationPairs> calibration_pairs(const GatedRow& row) {
-    if (!row.left_out.empty() || !row.failed.empty()) return std::nullopt;
+    if (!row.left_out.empty() || !row.failed.empty() || row.stored) return std::nullopt;
     return CalibrationPairs{.equal = row.outcome.first};
 }
 
@@ -94,6 +118,7 @@ public:
         const std::uint64_t begin_ns = machine_clock().monotonic_ns();
         warm_up();
         if (noted_signal() == 0) measure(begin_ns);
+        judge_stored_results();
         judge_missing_results();
         add_known_errors(
             options_, result_, [&](std::size_t row) { return calibration_key(result_.rows[row]); },
@@ -135,7 +160,8 @@ private:
             for (const bool is_head : {head_first, !head_first}) {
                 Result<FiguresByName>& half = is_head ? pair.head : pair.base;
                 const auto figures =
-                    meter_.measure(commands_[index], is_head ? subject_.head : subject_.base);
+                    meter_.measure(commands_[index], is_head ? subject_.head : subject_.base,
+                                   nullptr, is_head ? &pair.head_text : &pair.base_text);
                 if (!figures) {
                     half = figures.error();
                     if (is_head) head_error = figures.error().message;
@@ -194,7 +220,8 @@ private:
             meter_.measure(commands_[index], is_head ? subject_.head : subject_.base, &selection);
         if (!figures) return figures.error();
         FiguresByName found;
-        for (const BenchmarkFigure& figure : *figures) found.emplace(figure.title(), figure);
+        for (const BenchmarkFigure& figure : *figures)
+            if (figure.unjudged.empty()) found.emplace(figure.title(), figure);
         for (const std::string& title : suspects) {
             if (!found.contains(title) || !has_result(&found.at(title)))
                 return Error{Errc::kNotFound, fmt::format("{} has no result", title)};
@@ -236,7 +263,16 @@ private:
                      .left_out = "",
                      .unit = figure.unit,
                      .unit_name = printable(figure.unit_name)};
-        set_threshold(row, options_.rules.first.bar, accepted_for(subject_, row.id), result_.notes);
+        row.is_tail = figure.is_tail;
+        std::optional<Accepted> accepted = accepted_for(subject_, row.id);
+        // The line that accepts a slower benchmark also covers its other times and rates.
+        if (!accepted && !figure.metric.empty() && !limits_rise(figure.unit) &&
+            figure.unit != FigureUnit::kInverseBytes &&
+            commands_[index].format != OutputFormat::kJson) {
+            accepted = accepted_for(subject_, unique_id(prefix + figure.name));
+        }
+        set_threshold(row, figure.is_tail ? options_.tail_bar : options_.rules.first.bar,
+                      std::move(accepted), result_.notes);
         // The removal of a benchmark includes its allocations.
         const Accepted* removal =
             figure.metric.empty() ? nullptr
@@ -256,16 +292,82 @@ private:
             add_row(index, {}).failed = pair.head.error().message;
             return;
         }
-        ++histories_[index].pairs;
+        if (++histories_[index].pairs == 2) detect_stored_results(index, pair);
         histories_[index].complete = pair;
         for (const std::string& title : pair.names) {
-            if (!histories_[index].titles.insert(title).second) continue;
-            add_row(index, (pair.base->contains(title) ? pair.base : pair.head)->at(title));
+            const BenchmarkFigure* judged = figure_in(pair.base, title);
+            if (judged == nullptr) judged = figure_in(pair.head, title);
+            if (judged == nullptr) {
+                record_unjudged(index, title, pair);
+            } else if (histories_[index].titles.insert(title).second) {
+                add_row(index, *judged);
+            }
         }
         for (RowSource& source : sources_) {
             if (source.command != index) continue;
             source.presence.add(figure_in(pair.base, source.title),
                                 figure_in(pair.head, source.title));
+        }
+    }
+
+    // Adds the pair's values to the list of the metrics that the gate does not judge.
+    void record_unjudged(std::size_t index, const std::string& title, const CommandPair& pair) {
+        const BenchmarkFigure& figure =
+            (pair.base->contains(title) ? pair.base : pair.head)->at(title);
+        const auto [place, is_new] =
+            histories_[index].unjudged.try_emplace(title, result_.unjudged.size());
+        if (is_new) {
+            const std::string prefix = commands_.size() > 1 ? label_of(index) + ": " : "";
+            result_.unjudged.push_back({.benchmark = printable(prefix + figure.name),
+                                        .metric = printable(figure.metric),
+                                        .unit = printable(figure.unit_name),
+                                        .reason = printable(figure.unjudged)});
+        }
+        const auto add = [&](const FiguresByName& figures, std::vector<double>& values) {
+            if (figures.contains(title) && std::isfinite(figures.at(title).value))
+                values.push_back(figures.at(title).value);
+        };
+        add(*pair.base, result_.unjudged[place->second].base);
+        add(*pair.head, result_.unjudged[place->second].head);
+    }
+
+    // Compares the second pair of a command with its first one, and notes stored results.
+    void detect_stored_results(std::size_t index, const CommandPair& pair) {
+        CommandHistory& history = histories_[index];
+        const bool base =
+            is_stored_output(commands_[index], subject_.base,
+                             {*history.complete.base, *pair.base, pair.base_text, started_at_ms_});
+        const bool head =
+            is_stored_output(commands_[index], subject_.head,
+                             {*history.complete.head, *pair.head, pair.head_text, started_at_ms_});
+        history.is_stored = base || head;
+        if (!history.is_stored) return;
+        result_.notes.push_back(fmt::format(
+            "{}: the results of {} are stored, so the gate compared the samples within one output "
+            "of each build. Those samples do not show how the host changed between the two.",
+            label_of(index),
+            base && head ? "both builds"
+            : base       ? "the base"
+                         : "the head"));
+    }
+
+    // Judges the rows of commands with stored results, and removes intervals that say nothing.
+    void judge_stored_results() {
+        DecisionRules rules = options_.rules.first;
+        rules.alarm_level = options_.rules.any_alarm_level /
+                            static_cast<double>(std::max<std::size_t>(1, sources_.size()));
+        for (std::size_t i = 0; i < sources_.size(); ++i) {
+            GatedRow& row = result_.rows[i];
+            const CommandHistory& history = histories_[sources_[i].command];
+            row.has_interval = !is_constant(row);
+            if (!history.is_stored || sources_[i].title.empty()) continue;
+            const BenchmarkFigure* base = figure_in(history.complete.base, sources_[i].title);
+            const BenchmarkFigure* head = figure_in(history.complete.head, sources_[i].title);
+            row.outcome.why = why_incomparable(base, head);
+            if (row.outcome.why.empty()) judge_stored_figures(*base, *head, rules, row);
+            if (row.stored && options_.calibrate && !result_.has_doubts)
+                result_.add_doubt(
+                    "stored results cannot calibrate the gate; let --run run the benchmarks");
         }
     }
 
@@ -328,12 +430,11 @@ private:
             GatedRow& row = result_.rows[i];
             const BenchmarkFigure* of_base = figure_in(pair.base, sources_[i].title);
             const BenchmarkFigure* of_head = figure_in(pair.head, sources_[i].title);
-            if (!has_result(of_base) || !has_result(of_head)) {
-                session.give_up(i, "a run gave no result");
-                continue;
-            }
-            if (!of_base->has_unit_of(*of_head)) {
-                session.give_up(i, "the builds report different units or directions");
+            const std::string problem = histories_[index].is_stored
+                                            ? "the results are stored"
+                                            : why_incomparable(of_base, of_head);
+            if (!problem.empty()) {
+                session.give_up(i, problem);
                 continue;
             }
             const double base = of_base->value;
@@ -364,6 +465,7 @@ private:
     std::vector<CommandHistory> histories_;   // One for each command.
     std::map<std::string, std::string> ids_;  // The name of the first row with each id.
     std::string budget_warning_;
+    const std::uint64_t started_at_ms_ = machine_clock().wall_ms();
 };
 
 }  // namespace

@@ -114,6 +114,44 @@ class CommandGate(unittest.TestCase):
         self.assertEqual(code, 0, output)
         self.assertIn("accepted: checksums", output)
 
+    def test_a_custom_metric_is_judged_or_listed_everywhere(self):
+        self.tool("old", "echo BenchmarkA 1 5 ns/op 4 p95-ms 3 shards\n")
+        self.tool("new", "echo BenchmarkA 1 5 ns/op 9 p95-ms 6 shards\n")
+        code, output = self.gate("--format", "go")
+        self.assertEqual(code, 10, output)
+        self.assertRegex(output, r"BenchmarkA p95-ms .* speed -55.6 % +regressed")
+        for text in (output, (self.work / "out1/comment.md").read_text()):
+            self.assertIn("1 metric not judged", text)
+            self.assertRegex(text, r"BenchmarkA shards[ |]+3[ |]+6[ |]+\+100.0 %")
+        listed = json.loads((self.work / "out1/gate.json").read_text())["not_judged"]
+        self.assertEqual([(each["metric"], each["base"], each["head"]) for each in listed],
+                         [("shards", 3, 6)])
+
+    def test_stored_results_are_judged_by_their_own_samples(self):
+        for number, (expected, base, head) in enumerate([
+            (11, [200], [400]),
+            (11, [150, 200, 250], [170, 220, 270]),
+            (10, [199, 200, 201], [299, 300, 301]),
+            (0, [199, 200, 201], [200, 201, 202]),
+        ]):
+            for side, times in ((f"old{number}", base), (f"new{number}", head)):
+                self.tool(side, 'cat "$0.txt"')
+                (self.work / side / "tool.txt").write_text(
+                    "".join(f"BenchmarkA 9 {time} ns/op\n" for time in times))
+            code, output = self.gate("--format", "go", sides=(f"old{number}", f"new{number}"))
+            self.assertEqual(code, expected, output)
+            row = self.rows()["BenchmarkA"]
+            self.assertEqual((row["pairs"], row["change"]["low"] is None), ([], len(base) == 1))
+
+    def test_a_stored_exact_value_needs_no_samples(self):
+        for name, size in (("old.json", 100), ("new.json", 120)):
+            (self.work / name).write_text(json.dumps(
+                [{"name": "size", "value": size, "better": "lower", "exact": True}]))
+        code, output = self.gate("--format", "json", sides=("old.json", "new.json"),
+                                 command="cat {side}")
+        self.assertEqual(code, 10, output)
+        self.assertRegex(output, r"size +100 +120 +\+20.0 % +regressed")
+
     def test_calibration_is_shown_by_later_runs(self):
         self.tool("old", results(rows=[1]))
         self.assertEqual(self.gate("--format", "go", "--calibrate", sides=("old", "old"))[0], 0)

@@ -97,9 +97,10 @@ Result<CommandMeter::Execution> CommandMeter::execute(std::vector<std::string> p
                                         said.empty() ? "" : ": ", said)};
 }
 
-Result<std::vector<BenchmarkFigure>> CommandMeter::measure(
-    const BenchmarkCommand& command, const Build& build,
-    const BenchmarkSelection* selection) const {
+Result<std::vector<BenchmarkFigure>> CommandMeter::measure(const BenchmarkCommand& command,
+                                                           const Build& build,
+                                                           const BenchmarkSelection* selection,
+                                                           std::string* text) const {
     std::vector<std::string> prefix;
     if (command.format == OutputFormat::kGoogleBenchmark) {
         prefix = {"/usr/bin/env", "BENCHMARK_FORMAT=json"};
@@ -118,6 +119,7 @@ Result<std::vector<BenchmarkFigure>> CommandMeter::measure(
     const std::string results =
         has_file ? read_whole_file(directory_ + "/result").value_or("") : printed;
     WALRUS_RETURN_IF_ERROR(check_all_programs_reported(command.format, printed, results));
+    if (text != nullptr) *text = results;
     auto figures = parse_benchmark_output(command.format, results, build.place);
     if (figures && command.format == OutputFormat::kPytestBenchmark) {
         for (BenchmarkFigure& figure : *figures)

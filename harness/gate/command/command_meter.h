@@ -25,10 +25,12 @@ public:
         : directory_(std::move(directory)), timeout_ns_(timeout_ns) {}
 
     // Runs the command once.  Fails if its exit code is not 0, or if it prints no results.
-    // With a `selection`, it asks the tool to run only those benchmarks.
-    Result<std::vector<BenchmarkFigure>> measure(
-        const BenchmarkCommand& command, const Build& build,
-        const BenchmarkSelection* selection = nullptr) const;
+    // With a `selection`, it asks the tool to run only those benchmarks.  `text`, unless it is
+    // null, receives the results as the tool wrote them.
+    Result<std::vector<BenchmarkFigure>> measure(const BenchmarkCommand& command,
+                                                 const Build& build,
+                                                 const BenchmarkSelection* selection = nullptr,
+                                                 std::string* text = nullptr) const;
     // Runs the command under callgrind, and returns the instructions of all its processes.
     Result<std::uint64_t> count_instructions(const BenchmarkCommand& command,
                                              const Build& build) const;

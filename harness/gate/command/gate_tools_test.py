@@ -119,9 +119,18 @@ class GateTools(unittest.TestCase):
         """hyperfine has no clock but the real one, so only the rows are checked."""
         command = """hyperfine -N --runs 2 --export-json {result} "ls '{side}'" true"""
         rows = self.gate("same", "hyperfine", command)[1]
+        rows = [row for row in rows if "memory" not in row["name"]]  # hyperfine 2 reports it.
         self.assertEqual([(row["name"], row["left_out"], row["failed"]) for row in rows],
                          [("ls '{side}'", "", ""), ("true", "", "")])
         self.assertGreaterEqual(len(rows[0]["pairs"]), 10)
+
+    @unittest.skipUnless(shutil.which("hyperfine"), "hyperfine is not installed")
+    def test_a_head_that_fails_under_hyperfine_does_not_pass(self):
+        (self.work / "new/generic.py").unlink()
+        command = """hyperfine -N -i --runs 2 --export-json {result} "cat '{side}/generic.py'" """
+        code, rows = self.gate("new", "hyperfine", command)
+        self.assertEqual(code, 11)
+        self.assertIn("exits with 0 in the base, and with 1 in the head", rows[0]["why"])
 
 
 if __name__ == "__main__":
