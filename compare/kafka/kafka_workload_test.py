@@ -247,6 +247,8 @@ class OnACluster(external.ClusterCase, HarnessCase):
                    "--payload-file", self.write("values", "a\nbb\n"), "--token-file"]
         self.assertIn("2 workers", self.bench(*options, self.work / "token"))
         self.assert_verified()
+        self.assertEqual([client["name"] for client in self.repetition()["write"]["clients"]],
+                         [f"worker {address}" for address in workers.split(",")])
         self.assertNotIn((self.work / "token").read_text().strip(), json.dumps(self.result()))
         self.assertIn("the token is wrong",
                       self.bench(*options, self.write("other", "x" * 32), code=1))

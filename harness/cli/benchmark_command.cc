@@ -32,6 +32,7 @@ The harness deletes the topics and consumer groups that it creates. With --topic
 to that topic, which the topic's other consumers will also receive.
 
 Exit codes: 0 ok, 1 a measurement failed or had errors, 2 usage, 11 the records were not verified,
+a rate search did not finish, or the client could not offer the rate,
 13 an expectation was missed, 20 records were lost, duplicated, reordered or skipped,
 22 the cluster cannot be used, 130 interrupted.)";
 

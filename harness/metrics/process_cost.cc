@@ -49,8 +49,10 @@ void add_threads(pid_t pid, ProcessTotals& totals) {
         const std::size_t open = stat.find('(');
         if (open == std::string::npos) continue;
         ThreadCpu cpu{stat.substr(open + 1, stat.rfind(')') - open - 1), cpu_ns_in_stat(stat)};
-        if (cpu.name == "C1 CompilerThre" || cpu.name == "C2 CompilerThre")
-            totals.compiler_cpu_ns += cpu.cpu_ns;
+        std::istringstream schedule(read_whole_file(thread->path() / "schedstat").value_or(""));
+        std::uint64_t running_ns = 0;
+        schedule >> running_ns >> cpu.wait_ns;
+        if (is_compiler_thread(cpu)) totals.compiler_cpu_ns += cpu.cpu_ns;
         // The kernel may have cut a character in half.
         std::ranges::replace_if(
             cpu.name, [](char c) { return c < ' ' || c > '~'; }, '?');
@@ -59,6 +61,10 @@ void add_threads(pid_t pid, ProcessTotals& totals) {
 }
 
 }  // namespace
+
+bool is_compiler_thread(const ThreadCpu& thread) {
+    return thread.name == "C1 CompilerThre" || thread.name == "C2 CompilerThre";
+}
 
 Result<ProcessCost> observe_process_cost(std::span<const pid_t> pids) {
     ProcessCost cost;

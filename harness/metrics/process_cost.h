@@ -34,7 +34,11 @@ void reset_peak_memory(pid_t pid);
 struct ThreadCpu {
     std::string name;  // Linux keeps its first 15 characters.
     std::uint64_t cpu_ns = 0;
+    std::uint64_t wait_ns = 0;  // The time in which it was ready to run, but had no CPU.
 };
+
+// Returns true for a thread of HotSpot's JIT compilers.
+bool is_compiler_thread(const ThreadCpu& thread);
 
 // Totals since the processes started, including their threads that have ended.
 struct ProcessTotals {

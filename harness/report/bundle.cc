@@ -201,7 +201,7 @@ private:
             const bool by_latency = line.value("/figures/p50_ratio"_json_pointer, none) != none;
             for (const char* judged :
                  {"verdict", "p50_verdict", "no_verdict", "derived_class", "withheld", "anomalies",
-                  "expectations", "warming_up", "saturated"}) {
+                  "expectations", "warming_up", "saturated", "client_limit"}) {
                 line.erase(judged);
                 if (old.contains(judged)) line[judged] = old.at(judged);
             }

@@ -61,6 +61,12 @@ public:
                   fmt::format("has {} intervals, its latencies {}", write.series.size(),
                               quantiles->size()));
         }
+        const bool is_confirmed =
+            !write.search.empty() && write.search.back().confirms && write.search.back().sustained;
+        const std::uint64_t confirmed = is_confirmed ? write.search.back().rate_per_s : 0;
+        check(write.sustained_rate_per_s == confirmed, at + "/write/sustained_rate_per_s",
+              fmt::format("{}, but the steps of the search confirm {}", write.sustained_rate_per_s,
+                          confirmed));
         check_histogram(write.after_window_ns, at + "/write/after_window_ns");
         check_histogram(write.delay_ns, at + "/write/delay_ns");
         check_histogram(write.service_ns, at + "/write/service_ns");
@@ -144,6 +150,9 @@ std::vector<std::string> contradictions(const RunResult& result) {
     finder.check_histogram(result.floor.append_ns, "/floor/append_ns");
     finder.check(result.quick || result.command_line.find(" --quick") == std::string::npos,
                  "/run/quick", "is false, but the command line says --quick");
+    finder.check(result.rows.size() == result.scenario.rows.size(), "/rows",
+                 fmt::format("has {} rows, and the scenario has {}", result.rows.size(),
+                             result.scenario.rows.size()));
     for (std::size_t row = 0; row < result.rows.size(); ++row) {
         finder.check_turns(result, row, fmt::format("/rows/{}", row));
         const auto& systems = result.rows[row].systems;

@@ -95,6 +95,9 @@ ExpectationOutcome check_expectation(const RowResult& row, const Line& line,
         const auto measured = measured_value(row.row, line, expectation->metric);
         outcome.measured = measured ? measured->text : "not measured";
         outcome.met = measured && expectation->is_met_by(measured->value);
+        outcome.is_client_bound =
+            !outcome.met && !line.client_limit.empty() && !expectation->is_upper_limit;
+        if (outcome.is_client_bound) outcome.measured += ", but the client was the bottleneck";
     }
     if (outcome.met && has_errors(line)) {
         outcome.met = false;

@@ -14,6 +14,7 @@ struct ExpectationOutcome {
     std::string expectation;  // As the user wrote it.
     std::string measured;     // The value with its unit, or the reason why there is no value.
     bool met = false;
+    bool is_client_bound = false;  // A rate was missed, but the client limited that rate.
 };
 
 // Returns one outcome for each expectation of each line, in the order of `lines`.  A line without

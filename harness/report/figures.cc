@@ -71,6 +71,8 @@ json line_json(const RunResult& result, const Line& line) {
     };
     add_if_set("warming_up", line.warming_up);
     add_if_set("saturated", line.saturated);
+    add_if_set("client_limit", line.client_limit);
+    add_if_set("unfinished_search", line.unfinished_search);
     add_if_set("no_ratio", line.no_ratio);
     add_if_set("quorum_difference", line.quorum_difference);
     add_if_set("cut_short", line.cut_short);

@@ -81,9 +81,10 @@ std::vector<std::string> throughput_headlines(const RunResult& result,
             return !differ_only_in_rate(first, result.rows[line->row_index].row);
         });
         const Line& best = *std::ranges::max(own, {}, &Line::bytes_per_s);
-        std::string text = fmt::format(
-            "{}: {}{} records/s ({} MB/s)", system.name, own.size() > 1 ? "up to " : "",
-            figure_text(best.measure, best.figure), short_number(best.bytes_per_s / 1e6));
+        std::string text = fmt::format("{}: {}{} records/s ({} MB/s)", system.name,
+                                       own.size() > 1 && best.client_limit.empty() ? "up to " : "",
+                                       bounded_rate(best, figure_text(best.measure, best.figure)),
+                                       short_number(best.bytes_per_s / 1e6));
         // The latency at the maximum rate is mostly queueing, so a rate that was reached says more.
         std::erase_if(
             own, [](const Line* line) { return line->offered_per_s == 0 || line->missed_rate; });

@@ -64,7 +64,9 @@ struct Repetition {
     ReadBackFigures read_back;
 
     // Its figures count.
-    bool measured() const { return error.empty() && rejected.empty(); }
+    bool measured() const {
+        return error.empty() && rejected.empty() && !write.has_unconfirmed_search();
+    }
 };
 
 struct SystemResult {

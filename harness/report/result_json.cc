@@ -36,6 +36,7 @@ WALRUS_JSON_KEYS(SearchStep) {
     io("sustained", v.sustained);
     io("confirms", v.confirms);
     io.later("reason", v.reason, !v.reason.empty());
+    io.later("saturated_client", v.saturated_client, !v.saturated_client.empty());
     io("latency_ns", v.latency_ns);
 }
 
@@ -54,6 +55,15 @@ WALRUS_JSON_KEYS(StepFigures) {
 WALRUS_JSON_KEYS(ThreadCpu) {
     io("name", v.name);
     io("cpu_ns", v.cpu_ns);
+    io.later("wait_ns", v.wait_ns, v.wait_ns > 0);
+}
+
+WALRUS_JSON_KEYS(ClientCost) {
+    io("name", v.name);
+    io("is_remote", v.is_remote);
+    io("elapsed_ns", v.elapsed_ns);
+    io("cpu_ns", v.cpu_ns);
+    io("threads", v.threads);
 }
 
 WALRUS_JSON_KEYS(BrokerCost) {
@@ -213,6 +223,7 @@ WALRUS_JSON_KEYS(WriteFigures) {
     io.later("first_client_error", v.first_client_error, v.client_errors > 0);
     io.later("after_window_ns", v.after_window_ns, v.after_window_ns.count() > 0);
     io.later("cut_short", v.cut_short, !v.cut_short.empty());
+    io.later("clients", v.clients, !v.clients.empty());
     io.later("broker", v.broker, v.broker.cpu_ns > 0);
 }
 

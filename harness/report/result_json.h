@@ -16,6 +16,8 @@ void to_json(nlohmann::json& json, const ActivityDelta& activity);
 void from_json(const nlohmann::json& json, ActivityDelta& activity);
 void to_json(nlohmann::json& json, const Verdict& verdict);
 void from_json(const nlohmann::json& json, Verdict& verdict);
+void to_json(nlohmann::json& json, const ClientCost& cost);
+void from_json(const nlohmann::json& json, ClientCost& cost);
 void to_json(nlohmann::json& json, const WriteFigures& figures);
 void from_json(const nlohmann::json& json, WriteFigures& figures);
 void to_json(nlohmann::json& json, const ReadFigures& figures);

@@ -43,8 +43,9 @@ std::string summary_result(const RunResult& result, const Line& line) {
                                             ? line.read_p99_ns
                                             : line.p99_ns);
     }
-    if (line.stream.enabled) return short_number(line.bytes_per_s / 1e6) + " MB/s";
-    std::string text = figure_text(line.measure, line.figure);
+    if (line.stream.enabled)
+        return bounded_rate(line, short_number(line.bytes_per_s / 1e6)) + " MB/s";
+    std::string text = bounded_rate(line, figure_text(line.measure, line.figure));
     if (is_time(line.measure)) return text;
     return text + (line.measure == Measure::kScan ? " GB/s" : "/s");
 }

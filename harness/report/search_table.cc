@@ -22,7 +22,9 @@ std::vector<std::string> search_step_cells(const SearchStep& step) {
     const char* failed = step.confirms ? "not confirmed" : "failed";
     return {format_count(step.rate_per_s), format_count(step.achieved_per_s),
             step.p99_ns == 0 ? "-" : format_duration(step.p99_ns), step.sustained ? passed : failed,
-            step.reason};
+            step.sustained || step.saturated_client.empty()
+                ? step.reason
+                : step.reason + "; the client was the bottleneck"};
 }
 
 std::vector<SearchTable> search_tables(const RunResult& result) {

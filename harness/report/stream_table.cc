@@ -28,8 +28,10 @@ std::vector<StreamCell> stream_cells(const Line& line, bool shows_errors) {
     };
     const bool is_backlog = reads_backlog(line.measure);
     const char* rate_group = is_backlog ? "consumed" : "";
-    add(rate_group, "records/s", {figure_text(line.measure, line.figure), "figure"});
-    add(rate_group, "MB/s", {short_number(line.bytes_per_s / 1e6), "bytes_per_s"});
+    add(rate_group, "records/s",
+        {bounded_rate(line, figure_text(line.measure, line.figure)), "figure"});
+    add(rate_group, "MB/s",
+        {bounded_rate(line, short_number(line.bytes_per_s / 1e6)), "bytes_per_s"});
     if (is_backlog) {
         add("backlog", "read in", latency(line.window_ns, "window_ns"));
         add("backlog", "caught up",
@@ -132,6 +134,27 @@ std::string busiest_thread_text(const RunResult& result, const Line& line) {
     return fmt::format("{} {} % ({})", line.system, (100 * busiest_ns + all_ns / 2) / all_ns, name);
 }
 
+// Returns "harness 0.62 (producer 0.55)" for each client process of the line's last repetition. The
+// numbers are the CPUs that the process and its busiest thread used.
+std::string client_cpu_text(const RunResult& result, const Line& line) {
+    std::vector<std::string> texts;
+    for (const Repetition& repetition :
+         result.rows[line.row_index].systems[line.system_index].repetitions) {
+        if (!repetition.measured()) continue;
+        texts.clear();
+        for (const ClientCost& client : repetition.write.clients) {
+            if (client.threads.empty() || client.elapsed_ns == 0) continue;
+            const auto cpus = [&](std::uint64_t ns) {
+                return static_cast<double>(ns) / static_cast<double>(client.elapsed_ns);
+            };
+            texts.push_back(fmt::format("{} {:.2f} ({} {:.2f})", client.name, cpus(client.cpu_ns),
+                                        client.threads.front().name,
+                                        cpus(client.threads.front().cpu_ns)));
+        }
+    }
+    return fmt::format("{}", fmt::join(texts, " + "));
+}
+
 std::vector<std::string> stream_facts(const RunResult& result, const Table& table) {
     const Line& first = *table.lines.front().line;
     Workload shape = workload_of(result, first);
@@ -153,6 +176,14 @@ std::vector<std::string> stream_facts(const RunResult& result, const Table& tabl
     }
     std::vector<std::string> facts = {"Workload:   " + describe(shape), "Setup:      " + setup,
                                       durability_text(table)};
+    std::vector<std::string> client_cpus;
+    client_cpus.reserve(lines.size());
+    for (const Line* line : lines) client_cpus.push_back(client_cpu_text(result, *line));
+    if (std::ranges::count(client_cpus, "") < std::ssize(client_cpus)) {
+        std::ranges::replace(client_cpus, std::string(), std::string("-"));
+        facts.push_back(fmt::format("Clients:    CPUs used (busiest thread), by line: {}",
+                                    fmt::join(client_cpus, ", ")));
+    }
     std::vector<std::string> threads;
     for (const Line* line : lines) {
         std::string text = busiest_thread_text(result, *line);

@@ -8,9 +8,11 @@
 #include <map>
 
 #include "harness/driver/in_short.h"
+#include "harness/report/client_bound.h"
 #include "harness/report/fair_ratios.h"
 #include "harness/report/steady_state.h"
 #include "harness/report/step_table.h"
+#include "harness/workload/rate_search.h"
 #include "walrus/base/text.h"
 
 namespace walrus::harness {
@@ -177,6 +179,8 @@ void add_checks(const SystemResult& system, Line& line) {
         if (repetition.measured()) {
             ++line.repetitions;
             if (!repetition.disturbance.empty()) ++line.disturbed;
+        } else if (repetition.rejected.empty()) {
+            line.unfinished_search = unfinished_search_text(write);
         } else {
             ++line.rejected;
         }
@@ -343,15 +347,6 @@ void add_footprint(const SystemResult& system, Line& line) {
     line.resident_bytes = static_cast<std::uint64_t>(median(resident));
 }
 
-// Returns the evidence that a client program limited the system in some repetition, or "".
-std::string client_bottleneck_of(const SystemResult& system) {
-    for (const Repetition& repetition : system.repetitions) {
-        const auto found = repetition.write.counters.find(kClientBottleneck);
-        if (repetition.measured() && found != repetition.write.counters.end()) return found->second;
-    }
-    return "";
-}
-
 // Every warning once, with how many repetitions it is about.
 void add_warnings(const SystemResult& system, Line& line) {
     std::map<std::string, std::uint32_t> counts;
@@ -363,8 +358,8 @@ void add_warnings(const SystemResult& system, Line& line) {
         line.warnings.push_back(
             fmt::format("{} ({} of {} repetitions)", warning, count, line.repetitions));
     }
-    const std::string evidence = client_bottleneck_of(system);
-    if (!evidence.empty()) line.warnings.push_back("the client is the bottleneck: " + evidence);
+    if (!line.client_limit.empty())
+        line.warnings.push_back("the client is the bottleneck: " + line.client_limit);
 }
 
 // What the line's ratio is to; null with the reason in line.no_verdict when there is nothing.
@@ -395,7 +390,7 @@ const SystemResult* baseline_of(const RunResult& result, const RowResult& row, L
 
 void add_ratio(const RunResult& result, const RowResult& row, const SystemResult& system,
                Line& line) {
-    bool is_client_bound = !client_bottleneck_of(system).empty();
+    bool is_base_client_bound = false;
     if (row.row.measure == Measure::kScan) {
         line.baseline = "plain reads";
         line.ratio = ratio_to_plain_reads(system, result.scenario.seed);
@@ -404,7 +399,7 @@ void add_ratio(const RunResult& result, const RowResult& row, const SystemResult
         if (base == nullptr) return;
         line.is_baseline = base == &system;
         if (line.is_baseline) return;
-        is_client_bound = is_client_bound || !client_bottleneck_of(*base).empty();
+        is_base_client_bound = !client_bottleneck_of(*base).empty();
         line.ratio = ratio_between(result, row.row, system, *base);
         if (is_judged_by_latency(row.row)) {
             line.p50_ratio = ratio_between(result, row.row, system, *base, 0.5);
@@ -412,7 +407,11 @@ void add_ratio(const RunResult& result, const RowResult& row, const SystemResult
     }
     line.judgement = judge(line.ratio);
     line.no_verdict = why_no_judgement(line.ratio);
-    if (is_client_bound) line.no_verdict = "a client program was the bottleneck, not its system";
+    // A client's limit hides speed, so it cannot explain why its own system won.
+    if ((!line.client_limit.empty() && line.judgement != Judgement::kFaster) ||
+        (is_base_client_bound && line.judgement != Judgement::kSlower)) {
+        line.no_verdict = "the client was the bottleneck, not its system";
+    }
     if (!system.no_verdict.empty()) line.no_verdict = system.no_verdict;
     if (line.class_mismatch)
         line.no_verdict = "too few disk flushes for the declared durability class";
@@ -471,6 +470,7 @@ Line summarise_system(const RunResult& result, std::size_t row_index, std::size_
     if (row.row.measure == Measure::kStepRate) add_operation_costs(row.row, system, line);
     line.warming_up = warm_up_evidence(result, line);
     line.saturated = saturation_evidence(result, line);
+    line.client_limit = client_bottleneck_of(system);
     add_warnings(system, line);
     add_ratio(result, row, system, line);
     return line;

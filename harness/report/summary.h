@@ -84,6 +84,9 @@ struct Line {
     // The evidence that the system was not in a steady state, or "" (steady_state.h).
     std::string warming_up;
     std::string saturated;  // Only where is_judged_by_latency().
+    // The evidence that a client limited the results, or "".  A rate is then only a lower bound.
+    std::string client_limit;
+    std::string unfinished_search;  // The range of a rate search that confirmed no rate, or "".
 
     std::uint64_t client_errors = 0;  // The sum over the repetitions.
     std::string first_client_error;

@@ -182,11 +182,13 @@ std::vector<Cell> cells_of(const Line& line, const Table& table) {
     if (table.open_loop) {
         cells.push_back({format_count(line.offered_per_s), "offered_per_s"});
     }
-    cells.push_back(withheld ? word("withheld")
-                             : Cell{figure_text(line.measure, line.figure), "figure"});
+    cells.push_back(
+        withheld ? word("withheld")
+                 : Cell{bounded_rate(line, figure_text(line.measure, line.figure)), "figure"});
     if (line.measure != Measure::kScan && !is_time(line.measure) && !has_steps(line.measure)) {
         cells.push_back(withheld ? word("")
-                                 : Cell{short_number(line.bytes_per_s / 1e6), "bytes_per_s"});
+                                 : Cell{bounded_rate(line, short_number(line.bytes_per_s / 1e6)),
+                                        "bytes_per_s"});
     }
     cells.push_back(withheld ? word("") : Cell{spread_text(line), "lowest"});
     add_latency_cells(line, table, cells);
@@ -292,9 +294,15 @@ std::vector<std::string> method_sentences(const RunResult& result, const std::ve
         scenario.repetitions == 1
             ? fmt::format("Each result comes from one measurement{}. The seed is {}.", length,
                           scenario.seed)
-            : fmt::format("Results are medians of up to {} {}repetitions{}. The seed is {}.",
-                          scenario.repetitions, scenario.systems.size() > 1 ? "interleaved " : "",
-                          length, scenario.seed)};
+            : fmt::format(
+                  "Rates and times are medians of up to {} {}repetitions{}. The seed is {}.",
+                  scenario.repetitions, scenario.systems.size() > 1 ? "interleaved " : "", length,
+                  scenario.seed)};
+    if (scenario.repetitions > 1 &&
+        std::ranges::any_of(lines, has_append_latency, &Line::measure)) {
+        sentences.emplace_back(
+            "Latency percentiles are taken over the records of all repetitions together.");
+    }
     if (std::ranges::none_of(lines, [](const Line& line) { return line.ratio.valid(); })) {
         return sentences;
     }
@@ -324,6 +332,12 @@ std::string figure_text(Measure measure, double figure) {
     }
     if (measure == Measure::kMaxRate && figure == 0) return "none";
     return format_count(static_cast<std::uint64_t>(figure));
+}
+
+std::string bounded_rate(const Line& line, const std::string& text) {
+    const bool is_fixed =
+        line.offered_per_s > 0 && !line.missed_rate && line.measure != Measure::kMaxRate;
+    return line.client_limit.empty() || is_time(line.measure) || is_fixed ? text : ">=" + text;
 }
 
 std::string short_number(double value) {
@@ -371,6 +385,7 @@ std::string flush_text(double flushes_per_append) {
 std::string why_no_results(const Line& line) {
     if (line.class_mismatch) return "withheld";
     if (!line.skipped.empty()) return "skipped";
+    if (!line.unfinished_search.empty()) return "inconclusive";
     if (line.rejected > 0) return "rejected";
     return line.failed > 0 ? "failed" : "not run";
 }

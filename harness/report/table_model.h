@@ -72,6 +72,8 @@ std::vector<std::string> closing_sentences(const RunResult& result, const std::v
 
 // "2,866,538", "1.42" (GB/s), "131 ms".
 std::string figure_text(Measure measure, double figure);
+// Returns the text of one of the line's rates, after ">=" if a client limited that rate.
+std::string bounded_rate(const Line& line, const std::string& text);
 // Returns a number with about three significant digits, such as "1,234", "52.1" or "0.25".
 std::string short_number(double value);
 // Returns the lengths of the lines' windows, as "30.0 s" or "800 ms to 2.00 s", or "" if no line

@@ -101,6 +101,7 @@ std::vector<std::string> remarks_of(const std::vector<TableLine>& lines) {
                                format_count(line.client_errors), line.first_client_error));
         }
         if (!line.cut_short.empty()) remark("partial results: " + line.cut_short);
+        if (!line.unfinished_search.empty()) remark("inconclusive: " + line.unfinished_search);
         if (!line.warming_up.empty()) remark("still warming up: " + line.warming_up);
         if (!line.saturated.empty() && !line.missed_rate) remark("saturated: " + line.saturated);
         if (!line.quorum_difference.empty())

@@ -21,6 +21,7 @@
 #include "harness/runner/stream_jobs.h"
 #include "harness/steps/step_runner.h"
 #include "harness/workload/load.h"
+#include "harness/workload/rate_search.h"
 #include "harness/workload/scan.h"
 #include "harness/workload/session.h"
 
@@ -101,6 +102,8 @@ Status do_write(const Registry& registry, const Job& job, RowObjectStore* object
     answer.read = std::move(load->read);
     answer.journal = std::move(load->journal);
     if (!load->first_error.empty()) return Error{Errc::kIo, load->first_error};
+    // The run reports such a search as inconclusive.
+    if (!unfinished_search_text(figures).empty()) return {};
     if (job.row.measure == Measure::kMaxRate && figures.sustained_rate_per_s == 0) {
         return Error{Errc::kTimeout,
                      fmt::format("no rate was sustained with p99 within {}, after "

@@ -5,7 +5,26 @@
 #include <algorithm>
 #include <set>
 
+#include "harness/report/client_bound.h"
+#include "harness/workload/rate_search.h"
+
 namespace walrus::harness {
+namespace {
+
+// Returns why the system was not offered the load that its row asks for, or "".
+std::string why_load_was_incomplete(const SystemResult& system) {
+    bool has_offered_rate = false;
+    for (const Repetition& repetition : system.repetitions) {
+        if (!repetition.error.empty() || !repetition.rejected.empty()) continue;
+        if (repetition.write.has_unconfirmed_search())
+            return unfinished_search_text(repetition.write);
+        has_offered_rate = has_offered_rate || repetition.write.offered_rate_per_s > 0;
+    }
+    const std::string evidence = has_offered_rate ? usual_client_limit(system) : "";
+    return evidence.empty() ? "" : "the client is the bottleneck: " + evidence;
+}
+
+}  // namespace
 
 Ruling QuietGate::judge(const std::string& disturbance, std::uint32_t attempt,
                         std::uint64_t took_ns) {
@@ -41,7 +60,7 @@ std::string no_verdict_reason(const SystemResult& system, std::uint32_t rounds) 
     }
     const auto lost = static_cast<std::uint32_t>(std::ranges::count_if(
         rejected, [&](std::uint32_t round) { return !counted.contains(round); }));
-    if (lost * 3 <= rounds) return "";
+    if (lost * 3 <= rounds) return why_load_was_incomplete(system);
     return fmt::format(
         "the host was busy in {} of {} rounds ({}); stop the other load or use an idle host, and "
         "run again",

@@ -61,8 +61,9 @@ private:
     std::uint64_t spent_ns_ = 0;  // On rejected attempts and waits.
 };
 
-// Why the figures of a system in a row decide nothing, given `rounds` that were to be taken; ""
-// when at least two thirds of them count or went wrong for reasons of the system's own.
+// Why the figures of a system in a row decide nothing, given `rounds` that were to be taken.
+// That is so if the host was busy in more than a third of them, if a rate search did not finish, or
+// if the client could not offer the rate that a search or a fixed rate needed.  Otherwise it is "".
 std::string no_verdict_reason(const SystemResult& system, std::uint32_t rounds);
 
 // What the machine did during the part of a repetition that gives its figure.

@@ -149,5 +149,20 @@ TEST(SurroundingsOf, AreThoseOfThePartThatGivesTheFigure) {
     EXPECT_EQ(&surroundings_of(Measure::kScan, repetition), &repetition.read_back.activity);
 }
 
+TEST(NoVerdict, ASearchNeedsAConfirmedRateThatTheClientDidNotLimit) {
+    SystemResult system;
+    WriteFigures& write = system.repetitions.emplace_back().write;
+    write.offered_rate_per_s = 500;
+    write.search.resize(2);
+    write.search[0].rate_per_s = 500;
+    write.search[0].sustained = true;
+    write.search[1].rate_per_s = 520;
+    EXPECT_THAT(no_verdict_reason(system, 1), HasSubstr("confirmed no rate"));
+    write.sustained_rate_per_s = 500;
+    EXPECT_EQ(no_verdict_reason(system, 1), "");
+    write.search[1].saturated_client = "thread producer";
+    EXPECT_THAT(no_verdict_reason(system, 1), HasSubstr("the client is the bottleneck"));
+}
+
 }  // namespace
 }  // namespace walrus::harness

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "harness/workload/payload.h"
+#include "walrus/base/thread_name.h"
 
 namespace walrus::harness {
 namespace {
@@ -51,6 +52,7 @@ void ConsumerClient::finish(std::vector<ConsumedRange>& ranges) {
 }
 
 void ConsumerClient::run() {
+    set_thread_name("consumer");
     while (!is_stopping_) {
         const Status status = run_membership();
         if (!status) return context_.fail(status.error().message);

@@ -13,6 +13,7 @@
 #include "harness/metrics/histogram.h"
 #include "harness/metrics/paced_clock.h"
 #include "harness/scenario/scenario.h"
+#include "harness/workload/figures.h"
 #include "harness/workload/journal.h"
 #include "harness/workload/window.h"
 
@@ -84,6 +85,8 @@ struct PhaseTally {
     std::uint64_t consumed_bytes = 0;
     std::uint64_t rebalances = 0;
     std::uint64_t redelivered = 0;
+
+    std::vector<ClientCost> clients;  // During the window.
 
     void add(const PhaseTally& other);
 };

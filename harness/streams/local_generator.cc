@@ -6,6 +6,7 @@
 #include "harness/streams/consumer_client.h"
 #include "harness/streams/load_generator.h"
 #include "harness/streams/producer_client.h"
+#include "harness/workload/client_limit.h"
 
 namespace walrus::harness {
 namespace {
@@ -19,6 +20,9 @@ public:
     Status start(const GeneratorPlan& plan, const std::string& payload_file) override {
         auto pool = make_value_pool(plan.workload, payload_file, plan.seed);
         if (!pool) return std::move(pool).error();
+        auto java_clients = streams_.client_processes();
+        if (!java_clients) return std::move(java_clients).error();
+        java_clients_ = std::move(*java_clients);
         context_.emplace(streams_, clock_, plan, std::move(*pool));
         for (std::uint64_t i = plan.index; i < consumer_count(plan.workload); i += plan.count) {
             consumers_.push_back(std::make_unique<ConsumerClient>(*context_, i));
@@ -35,6 +39,9 @@ public:
 
     Status begin_phase(const StreamPhase& phase) override {
         latency_.emplace();
+        window_ = phase.window;
+        cpu_meter_.reset();
+        costs_.clear();
         context_->is_throttled = false;
         for (const auto& consumer : consumers_) consumer->begin_phase(phase);
         if (!phase.produces) return {};
@@ -44,6 +51,7 @@ public:
 
     Result<GeneratorStatus> status(bool throttles) override {
         context_->is_throttled = throttles;
+        measure_cpu(false);
         GeneratorStatus status;
         for (const auto& producer : producers_) producer->add_status(status);
         for (const auto& consumer : consumers_) consumer->add_status(status);
@@ -60,6 +68,9 @@ public:
 
     Result<PhaseTally> end_phase() override {
         PhaseTally tally;
+        measure_cpu(true);
+        window_.reset();
+        tally.clients = std::exchange(costs_, {});
         for (const auto& producer : producers_) producer->request_stop();
         for (const auto& producer : producers_) producer->end_phase(tally);
         for (const auto& consumer : consumers_) consumer->end_phase(tally);
@@ -82,6 +93,18 @@ public:
     }
 
 private:
+    // Starts or reads the CPU meter when its moment has come.  The monitor's requests for the
+    // status drive it, so that it also works on a worker.
+    void measure_cpu(bool is_phase_over) {
+        const std::uint64_t now_ns = clock_.monotonic_ns();
+        if (!window_ || now_ns < window_->begin_ns || !costs_.empty()) return;
+        if (!cpu_meter_) {
+            cpu_meter_.emplace(java_clients_, now_ns);
+        } else if (is_phase_over || now_ns >= ClientCpuMeter::last_moment_ns(*window_)) {
+            costs_ = cpu_meter_->read(now_ns);
+        }
+    }
+
     // All clients are asked first, so that they stop in parallel.
     void request_stop() {
         for (const auto& producer : producers_) producer->request_stop();
@@ -92,6 +115,10 @@ private:
     PacedClock& clock_;
     std::optional<ClientContext> context_;
     std::optional<LatencySeries> latency_;
+    std::vector<pid_t> java_clients_;
+    std::optional<Window> window_;  // It is set during a phase.
+    std::optional<ClientCpuMeter> cpu_meter_;
+    std::vector<ClientCost> costs_;
     std::vector<std::unique_ptr<ProducerClient>> producers_;
     std::vector<std::unique_ptr<ConsumerClient>> consumers_;
 };
@@ -133,6 +160,7 @@ void PhaseTally::add(const PhaseTally& other) {
     consumed_bytes += other.consumed_bytes;
     rebalances += other.rebalances;
     redelivered += other.redelivered;
+    clients.insert(clients.end(), other.clients.begin(), other.clients.end());
 }
 
 std::unique_ptr<LoadGenerator> make_local_generator(Streams& streams, PacedClock& clock) {

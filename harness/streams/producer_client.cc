@@ -7,6 +7,7 @@
 
 #include "harness/workload/payload.h"
 #include "harness/workload/schedule.h"
+#include "walrus/base/thread_name.h"
 
 namespace walrus::harness {
 namespace {
@@ -82,6 +83,7 @@ WriterJournal ProducerClient::journal() const {
 }
 
 void ProducerClient::run() {
+    set_thread_name("producer");
     ::prctl(PR_SET_TIMERSLACK, 1UL, 0UL, 0UL, 0UL);
     context_.clock.wait_until(phase_.start_ns);
     if (phase_.rate_per_s > 0) {

@@ -92,6 +92,7 @@ struct StreamSession::PhaseResult {
         write.client_errors = seen.last_status.client_errors;
         write.first_client_error = seen.last_status.first_client_error;
         write.broker = cost_between(seen.begin, seen.end);
+        write.clients = tally.clients;
         write.activity = activity_between(seen.begin_activity, seen.end_activity);
         if (phase.rate_per_s == 0) return write;
         write.offered_rate_per_s = phase.rate_per_s;
@@ -308,6 +309,7 @@ Result<PhaseReport> StreamSession::run_backlog() {
     PhaseReport report = drained->report(request_);
     if (!under_load) {
         report.write = filled->report(request_).write;
+        report.write.clients = drained->tally.clients;
         report.write.activity =
             activity_between(filled->seen.begin_activity, drained->seen.end_activity);
     }

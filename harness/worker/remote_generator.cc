@@ -86,6 +86,8 @@ public:
         }
     }
 
+    const std::string& name() const { return name_; }
+
 private:
     const std::string name_;
     WorkerKey key_;
@@ -142,7 +144,12 @@ public:
     }
     Result<PhaseTally> end_phase() override {
         auto tally = requests_.ask<PhaseTally>("end_phase", nullptr, kLongTimeoutS);
-        if (tally) WALRUS_RETURN_IF_ERROR(synchronise_clock());
+        if (!tally) return tally;
+        WALRUS_RETURN_IF_ERROR(synchronise_clock());
+        for (ClientCost& client : tally->clients) {
+            client.name = "worker " + requests_.name();
+            client.is_remote = true;
+        }
         return tally;
     }
     Result<GeneratorRecord> finish() override {

@@ -121,6 +121,7 @@ WALRUS_JSON_KEYS(PhaseTally) {
     io("consumed_bytes", v.consumed_bytes);
     io("rebalances", v.rebalances);
     io("redelivered", v.redelivered);
+    io("clients", v.clients);
 }
 
 WALRUS_JSON_KEYS(GeneratorRecord) {

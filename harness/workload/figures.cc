@@ -12,8 +12,10 @@ BrokerCost broker_cost_between(const ProcessTotals& begin, const ProcessTotals& 
     };
     std::vector<ThreadCpu> threads;
     for (auto [id, thread] : end.threads) {
-        if (const auto before = begin.threads.find(id); before != begin.threads.end())
+        if (const auto before = begin.threads.find(id); before != begin.threads.end()) {
             thread.cpu_ns -= std::min(thread.cpu_ns, before->second.cpu_ns);
+            thread.wait_ns -= std::min(thread.wait_ns, before->second.wait_ns);
+        }
         if (thread.cpu_ns > 0) threads.push_back(std::move(thread));
     }
     std::ranges::stable_sort(threads, std::greater(), &ThreadCpu::cpu_ns);

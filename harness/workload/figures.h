@@ -24,9 +24,10 @@ struct SearchStep {
     // The lowest backlog of the window's last quarter, minus that of its first quarter.
     std::int64_t backlog_growth = 0;
     bool sustained = false;
-    bool confirms = false;    // Measured again at the rate that was found.
-    Histogram latency_ns;     // From the intended time.
-    std::string reason = {};  // Why the step passed or failed.  Older bundles lack it.
+    bool confirms = false;              // Measured again at the rate that was found.
+    Histogram latency_ns;               // From the intended time.
+    std::string reason = {};            // Why the step passed or failed.  Older bundles lack it.
+    std::string saturated_client = {};  // Describes a client thread that was never idle, or is "".
 };
 
 // What a system costs before anybody uses it.
@@ -50,6 +51,15 @@ struct BrokerCost {
 
 // Returns the cost between two observations.  It is unknown if a broker has ended meanwhile.
 BrokerCost broker_cost_between(const ProcessTotals& begin, const ProcessTotals& end);
+
+// What one process that generates load spent during a measurement.
+struct ClientCost {
+    std::string name;  // "harness", "Java client" or "worker HOST:PORT".
+    bool is_remote = false;
+    std::uint64_t elapsed_ns = 0;
+    std::uint64_t cpu_ns = 0;
+    std::vector<ThreadCpu> threads = {};  // The busiest threads, in descending order.
+};
 
 // What one step measured.  results/schema.md lists the names of the values.
 struct StepFigures {
@@ -102,6 +112,8 @@ struct WriteFigures {
     Histogram after_window_ns;
 
     BrokerCost broker;  // During the window.
+    // During the window, or while a backlog was read.  It is empty for an embedded engine.
+    std::vector<ClientCost> clients;
 
     FootprintFigures footprint;  // Rows that measure it only.
     std::vector<StepFigures> steps;
@@ -110,6 +122,8 @@ struct WriteFigures {
     Settings effective_config;
     Settings counters;
     std::string version;
+
+    bool has_unconfirmed_search() const { return !search.empty() && sustained_rate_per_s == 0; }
 };
 
 // What the readers beside the writers saw.  Every reader reads all topics that are read in full.

@@ -6,6 +6,7 @@
 
 #include "harness/metrics/paced_clock.h"
 #include "harness/metrics/plain_read.h"
+#include "harness/workload/client_limit.h"
 #include "harness/workload/footprint.h"
 #include "harness/workload/rate_search.h"
 #include "harness/workload/session.h"
@@ -114,6 +115,7 @@ Result<PhaseReport> search_max_rate(const Row& row, std::uint64_t start_per_s,
         if (last.first_error == kLoadInterrupted) break;
         SearchStep& step = steps.emplace_back(judge_search_step(last, row, search.next_rate()));
         step.confirms = search.confirming();
+        step.saturated_client = saturated_client(last.write.clients, last.write.broker);
         if (!last.first_error.empty()) break;
         search.observe(step.sustained);
     }

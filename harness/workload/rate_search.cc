@@ -100,6 +100,25 @@ void RateSearch::choose_next() {
     confirming_ = true;
 }
 
+std::string unfinished_search_text(const WriteFigures& write) {
+    if (!write.has_unconfirmed_search()) return "";
+    std::vector<std::uint64_t> passed;
+    std::uint64_t lowest_failed = ~std::uint64_t{0};
+    for (const SearchStep& step : write.search) {
+        if (step.sustained) passed.push_back(step.rate_per_s);
+        if (!step.sustained) lowest_failed = std::min(lowest_failed, step.rate_per_s);
+    }
+    if (passed.empty()) return "";
+    std::ranges::sort(passed);
+    // The range begins at the highest rate up to which no step failed.
+    const auto doubtful = std::ranges::lower_bound(passed, lowest_failed);
+    const std::uint64_t low = doubtful == passed.begin() ? lowest_failed : *(doubtful - 1);
+    return fmt::format(
+        "the rate search confirmed no rate, although {} of its {} steps passed. The limit varied "
+        "between {} and {} records/s. Stop other load, or raise the p99 limit",
+        passed.size(), write.search.size(), format_count(low), format_count(passed.back()));
+}
+
 SearchStep judge_step(const StepObservation& step, std::uint64_t p99_bound_ns,
                       std::uint64_t slack) {
     SearchStep judged;

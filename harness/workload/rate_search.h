@@ -54,6 +54,10 @@ private:
     bool over_ = false;
 };
 
+// Describes the range of rates that passed in a search that confirmed none of them.  Returns "" if
+// the search has a result, or if no step passed.
+std::string unfinished_search_text(const WriteFigures& write);
+
 // What an open-loop step showed.
 struct StepObservation {
     std::uint64_t rate_per_s = 0;

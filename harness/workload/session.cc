@@ -8,9 +8,11 @@
 
 #include "harness/driver/in_short.h"
 #include "harness/metrics/process_cost.h"
+#include "harness/workload/client_limit.h"
 #include "harness/workload/reader.h"
 #include "harness/workload/recorder.h"
 #include "harness/workload/slowed_producer.h"
+#include "walrus/base/thread_name.h"
 
 namespace walrus::harness {
 namespace {
@@ -145,7 +147,9 @@ Result<std::unique_ptr<LoadSession>> LoadSession::make(System& system, const Wor
                                                        const SessionPlan& plan, PacedClock& clock) {
     WALRUS_RETURN_IF_ERROR(system.create_topics(workload.topics));
     std::unique_ptr<LoadSession> session(new LoadSession(system, plan, clock));
-    const bool may_compress = system.effective_config().contains(kMayCompress);
+    const Settings config = system.effective_config();
+    const bool may_compress = config.contains(kMayCompress);
+    session->is_external_ = config.contains(kExternalCluster);
     session->writers_.resize(workload.writers);
     for (std::uint32_t i = 0; i < workload.writers; ++i) {
         auto producer = system.producer(i);
@@ -229,6 +233,7 @@ std::vector<std::thread> LoadSession::start_writers(const PhasePlan& phase, cons
         writers_[i].phases.push_back(writers_[i].journal.sent);
         writer_threads.emplace_back([this, i, start_ns, &latency] {
             Writer& writer = writers_[i];
+            set_thread_name("writer");
             wake_on_time();
             clock_.wait_until(start_ns);
             writer.report = run_writer({.producer = *writer.producer,
@@ -279,6 +284,7 @@ Result<PhaseReport> LoadSession::run(const PhasePlan& phase) {
     std::vector<std::thread> reader_threads;
     for (Readers::One& one : readers->all) {
         reader_threads.emplace_back([this, read_from_ns, &one, &target, &reader_plan] {
+            set_thread_name("reader");
             wake_on_time();
             clock_.wait_until(read_from_ns);
             one.report =
@@ -286,9 +292,16 @@ Result<PhaseReport> LoadSession::run(const PhasePlan& phase) {
         });
     }
     Observation end;
+    std::vector<ClientCost> clients;
     if (is_timed(phase)) {
         clock_.wait_until(window.begin_ns);
         begin = observe_load(plan_, servers);
+        // An embedded engine runs on the threads of the load, so their CPU time is its own.
+        if (plan_.watches_machine && (is_external_ || !servers.empty())) {
+            const ClientCpuMeter meter({}, clock_.monotonic_ns());
+            clock_.wait_until(ClientCpuMeter::last_moment_ns(window));
+            clients = meter.read(clock_.monotonic_ns());
+        }
         clock_.wait_until(window.load_end_ns());
         end = observe_load(plan_, servers);
     }
@@ -302,6 +315,7 @@ Result<PhaseReport> LoadSession::run(const PhasePlan& phase) {
     PhaseReport report;
     report.write.activity = activity_between(begin.activity, end.activity);
     report.write.broker = broker_cost_between(begin.servers, end.servers);
+    report.write.clients = std::move(clients);
     std::uint64_t acked_before = acked_before_phase;
     if (phase.write) {
         collect_writes(phase, window, latency, report);

@@ -99,6 +99,7 @@ private:
     std::vector<Writer> writers_;
     std::shared_ptr<Readers> turn_readers_;
     std::uint32_t phases_ = 0;
+    bool is_external_ = false;
 };
 
 }  // namespace walrus::harness

@@ -45,6 +45,8 @@ std::string why_not_comparable(const Line& line, const SystemResult& system, con
     if (line.client_errors > 0 || !line.cut_short.empty()) {
         return fmt::format("the {} run had errors or ended early", run);
     }
+    if (!line.client_limit.empty())
+        return fmt::format("the client was the bottleneck in the {} run", run);
     if (!line.warming_up.empty())
         return fmt::format("still warming up in the {} run: {}", run, line.warming_up);
     return system.no_verdict.empty() ? ""
@@ -140,6 +142,8 @@ private:
             const auto old = std::ranges::find_if(before_lines_, same_as(line));
             comparison_.anomalies += line.anomalies;
             if (line.failed > 0) leave_unchecked(line, "has failed repetitions in the new run");
+            if (line.is_unverified)
+                leave_unchecked(line, "its records were not verified in the new run");
             if (old == before_lines_.end()) {
                 remark(line, "only in the new run");
             } else if (!old->skipped.empty()) {
@@ -264,6 +268,10 @@ private:
         // A run of baselines only: then they are what is to be judged.
         if (std::ranges::all_of(lines, is_reference)) {
             for (ComparedLine& line : lines) line.gate = Gate::kOk;
+            for (const Line& line : after_lines_) {
+                if (!line.is_baseline && line.skipped.empty())
+                    leave_unchecked(line, "was not compared, so only baselines were judged");
+            }
         }
         for (const ComparedLine& line : lines) {
             if (!is_reference(line) || !line.ratio.valid()) continue;

@@ -1,0 +1,39 @@
+// Measures the CPU time of the clients, and decides whether a client limited the rate.
+#pragma once
+
+#include <sys/types.h>
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "harness/workload/figures.h"
+#include "harness/workload/window.h"
+
+namespace walrus::harness {
+
+// Measures this process and the Java client's processes, from its construction on.
+class ClientCpuMeter {
+public:
+    ClientCpuMeter(const std::vector<pid_t>& java_clients, std::uint64_t now_ns);
+
+    // Returns the costs so far.  A thread that has ended counts only in the total of its process.
+    std::vector<ClientCost> read(std::uint64_t now_ns) const;
+    // Returns when to call read() for a timed load, whose threads end together with the window.
+    static std::uint64_t last_moment_ns(const Window& window);
+
+private:
+    std::vector<pid_t> pids_;
+    std::vector<ProcessTotals> begin_;
+    std::uint64_t begin_ns_;
+};
+
+// Describes a client thread that was hardly ever idle, or returns "" if there is none.  A thread
+// that waits for a CPU is not idle, so the result also holds on a busy host.
+std::string saturated_client(const std::vector<ClientCost>& clients, const BrokerCost& brokers);
+
+// Returns the evidence that a client limited the measured rate, or "".  A load that reached its
+// offered rate had no limit.  For a rate search, the steps just above its result decide.
+std::string client_limit_of(const WriteFigures& write, const ReadFigures& read);
+
+}  // namespace walrus::harness
