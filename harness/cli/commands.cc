@@ -97,9 +97,10 @@ ExitCode verdict_of(const RunResult& result, const std::vector<Line>& lines) {
     if (std::ranges::all_of(lines, [](const Line& line) { return line.repetitions == 0; })) {
         return ExitCode::kFailure;
     }
-    const bool is_met =
-        std::ranges::all_of(check_expectations(result, lines), &ExpectationOutcome::met);
-    if (!is_met) return ExitCode::kExpectationMissed;
+    const auto outcomes = check_expectations(result, lines);
+    const auto is_missed = [](const auto& each) { return !each.met && !each.is_client_bound; };
+    if (std::ranges::any_of(outcomes, is_missed)) return ExitCode::kExpectationMissed;
+    if (!std::ranges::all_of(outcomes, &ExpectationOutcome::met)) return ExitCode::kInconclusive;
     return any(&Line::is_unverified) ? ExitCode::kInconclusive : ExitCode::kOk;
 }
 

@@ -173,7 +173,6 @@ void GateResult::add_doubt(std::string note) {
 }
 
 GateEnd GateResult::end() const {
-    if (only_documents) return GateEnd::kPassed;
     const GateTally all = tally(*this);
     // A calibration slows rows down on purpose.  Its results are the error rates, not the verdicts.
     if (all.regressed > 0 && !calibrates) return GateEnd::kRegressed;
@@ -238,7 +237,6 @@ std::string gate_junit(const GateResult& result) {
                             amount(cost.change.base), result.cost_unit));
         }
     }
-    if (result.only_documents) add("only documents differ", "", "");
     return fmt::format(
         "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuite name=\"walrus-harness gate\" "
         "tests=\"{}\" failures=\"{}\" skipped=\"{}\" time=\"{:.3f}\">\n{}</testsuite>\n",

@@ -140,7 +140,6 @@ struct GateResult {
     std::vector<std::string> notes;
     bool interrupted = false;
     bool calibrates = false;           // Base and head are equal, to measure the gate itself.
-    bool only_documents = false;       // Differ, so nothing had to be measured.
     std::string cost_unit = "record";  // What the counted costs refer to: a "record" or a "run".
     std::vector<CountedProgram> programs;
     std::vector<GatedRow> rows;

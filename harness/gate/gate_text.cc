@@ -245,7 +245,6 @@ std::string gate_headline(const GateResult& result) {
         return fmt::format("{}", fmt::join(parts, ", "));
     }
     if (result.end() == GateEnd::kPassed) parts.emplace_back("no regression");
-    if (result.only_documents) parts.emplace_back("only documents differ");
     add(all.regressed, "regression", "regressions");
     add(all.suspected, "suspected regression", "suspected regressions");
     add(all.missed_limits, "missed expectation", "missed expectations");

@@ -153,6 +153,7 @@ bool SideCheck::judge(const std::string& label, const std::string& command,
     }
     if (audit.wrong_file.empty()) return true;
     result.programs.clear();
+    result.unjudged.clear();
     result.rows = {
         {.id = "sides", .name = label, .workload = "", .left_out = printable(audit.wrong_file)}};
     // Without this, a second gate would take the products of these runs for installed tools.
