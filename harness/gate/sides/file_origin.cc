@@ -166,6 +166,13 @@ bool is_of_system(const std::string& path) {
            is_within(path, "/bin") || is_within(path, "/lib") || is_within(path, "/lib64");
 }
 
+bool is_of_interpreter(const std::string& path) {
+    constexpr std::array kLibraries = {"/lib/python", "/lib/pypy",   "/lib/ruby/",
+                                       "/lib/perl",   "/share/perl", "/share/julia/"};
+    return is_of_system(path) || is_within(path, "/usr/share") ||
+           std::ranges::any_of(kLibraries, [&](const char* at) { return includes_text(path, at); });
+}
+
 bool is_tooling(const std::string& root, const std::string& path) {
     std::error_code error;
     for (fs::path at = path; at != root && at.has_relative_path(); at = at.parent_path()) {

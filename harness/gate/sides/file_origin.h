@@ -21,6 +21,8 @@ bool is_binary(const std::string& path);
 bool is_code(const std::string& path);
 // Returns true for the directories that belong to the operating system's package manager.
 bool is_of_system(const std::string& path);
+// Returns true for the system's files, and for the standard library of an interpreter elsewhere.
+bool is_of_interpreter(const std::string& path);
 // Returns true for a hidden file, a file in a hidden directory, and a file in a virtual
 // environment or in node_modules.  Only the part of `path` below `root` counts.
 bool is_tooling(const std::string& root, const std::string& path);

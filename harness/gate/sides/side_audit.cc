@@ -104,6 +104,23 @@ bool is_source_of(const AuditedSide& side, const std::string& relative, const Pa
     return project.contains("name") && project["name"] == file.package;
 }
 
+// Returns true if programs import the two sources, which have one file name, by the same name.
+bool is_same_module(const std::string& path, const std::string& own) {
+    const auto in_package = [](const fs::path& file) {
+        return file.stem() == "index" || state_of(file.parent_path() / "__init__.py").has_value();
+    };
+    // A downloaded Node package is identified by its name, not by the names of its files.
+    if (const auto package = package_file(path); package && package->is_node) return false;
+    fs::path one = path;
+    fs::path other = own;
+    while (in_package(one) || in_package(other)) {
+        one = one.parent_path();
+        other = other.parent_path();
+        if (one.filename() != other.filename() || !one.has_relative_path()) return false;
+    }
+    return true;
+}
+
 // Returns the name that a jar has for the class of a source, or "" for other languages.
 std::string class_of(const std::string& relative) {
     const std::string path = fs::path("/" + relative).replace_extension(".class");
@@ -188,9 +205,9 @@ private:
     // Returns the message about the first wrong file of a step, or "".
     std::string check_step(const AuditedSide& side, const FileUse& step) {
         for (const auto& [path, state] : step.files) {
-            if (owns(side, path) || path == input_.harness || step.period.changed(state)) continue;
+            if (path == input_.harness || step.period.changed(state)) continue;
             const Access access{side, step, path, state};
-            const Ruling ruling = check(access);
+            const Ruling ruling = owns(side, path) ? check_fetched(access) : check(access);
             if (!ruling) continue;
             return fmt::format("the {}{} used {}, which {}; {}",
                                access.is_run() ? "" : "build of the ", side.name, path,
@@ -227,7 +244,36 @@ private:
         if (!access.is_run() && !access.side.missed_change) return std::nullopt;
         if (state_of(access.path) != access.state) return std::nullopt;
         if (Ruling ruling = check_copy(access)) return ruling;
+        if (access.is_shared() && !is_of_interpreter(access.path) &&
+            !origins_.is_dependency(access.path)) {
+            const std::string own = changed_module_like(access.path, access.side);
+            if (!own.empty() && !access.also_read_own(own))
+                return Objection{"is another version of its own " + own, kUseOwnFile};
+        }
         return check_compiled_from(access);
+    }
+
+    // Checks whether the build put another version of a changed module into the side, as a clone or
+    // the download of a release does.
+    Ruling check_fetched(const Access& access) {
+        const ObservedSide& side = access.side.observed;
+        if (!access.is_run() || !side.build || !side.build->period.changed(access.state) ||
+            trees_.differ_in(fs::path(access.path).lexically_relative(side.place)))
+            return std::nullopt;
+        const std::string own = changed_module_like(access.path, access.side);
+        if (own.empty() || access.side.has_read(own)) return std::nullopt;
+        return Objection{"is another version of its own " + own, kUseOwnFile};
+    }
+
+    // Returns the changed source that programs import by the same name as `path`, if the side's
+    // version of that source has other content.  Otherwise returns "".
+    std::string changed_module_like(const std::string& path, const AuditedSide& side) {
+        if (!is_source(path)) return "";
+        for (const std::string& relative : trees_.changed_with_name_of(path)) {
+            const std::string own = side.path_of(relative);
+            if (is_same_module(path, own) && !have_same_content(path, own)) return relative;
+        }
+        return "";
     }
 
     // Returns the source directory of the cached build that contains `path`, or "".

@@ -240,6 +240,29 @@ class Python(Project):
         installed.write_text("COST = 7\n")
         self.rejects(installed, "true", f"{self.shared}/bin/python {{side}}/bench.py")
 
+    def test_a_copy_of_any_version_on_the_module_path(self):
+        self.commit(PYTHON)
+        (self.shared / "helper.py").touch()
+        run = f"env PYTHONPATH={self.shared} {sys.executable} {{side}}/bench.py"
+        (self.shared / "shop").mkdir()
+        (self.shared / "shop/__init__.py").write_text("COST = 7\n")
+        self.rejects(self.shared / "shop/__init__.py", "true", run)
+
+    def test_a_copy_that_each_build_fetches_into_its_own_side(self):
+        self.commit(PYTHON | {"helper.py": ""})
+        self.gate(22, "is another version of its own src/shop/__init__.py",
+                  'git clone -q "$REPO" fetched',
+                  f"env PYTHONPATH={{side}}/fetched/src {sys.executable} {{side}}/bench.py")
+        self.finds_regression("cp -r src built",
+                              f"env PYTHONPATH={{side}}/built {sys.executable} {{side}}/bench.py")
+
+    def test_another_package_may_have_a_module_of_the_same_name(self):
+        self.commit({"src/shop/__init__.py": "", "src/shop/util.py": "COST = 100",
+                     "bench.py": "import helper.util\nprint('BenchmarkA 1 5 ns/op')"})
+        self.shell('cd "$SHARED"; mkdir helper; touch helper/__init__.py helper/util.py')
+        self.gate(0, "the change does not affect it", "true",
+                  f"env PYTHONPATH={self.shared} {sys.executable} {{side}}/bench.py")
+
     def test_a_shared_dependency_whose_version_changes(self):
         self.commit(PYTHON | {"requirements.txt": "Helper==100\n"})
         self.rejects(self.venv(self.shared) / "helper.py", "true",
@@ -269,8 +292,7 @@ class Toolchains(Project):
         self.finds_regression("cargo build --offline",
                               """sh -c '"$CARGO_TARGET_DIR/debug/shop"' {side}""")
         self.rejects(self.shared / "debug", 'cargo build --offline --target-dir "$SHARED"',
-                     "cargo run --offline --manifest-path {side}/Cargo.toml "
-                     f"--target-dir {self.shared}")
+                     f"env -C {{side}} {self.shared}/debug/shop")
 
     @needs("go")
     def test_go(self):
