@@ -317,7 +317,7 @@ class ShippedDrivers(HarnessCase):
                           "--client-port 0 --admin-port 0 --raft-port {port.peer}",
                     client=f"/usr/bin/python3 '{Path(__file__).with_name('test_kafka_client.py')}' "
                            "{addresses}", transactions=True)
-        self.expect(0, r"records: [1-9].* acknowledged, [1-9]\d* failed", "run", self.scenario(),
+        self.expect(0, r"records: [1-9].* acknowledged, [1-9]\d* aborted", "run", self.scenario(),
                     "--set", "load.transaction=5", "--set", "phases.steady=4s")
 
 

@@ -164,7 +164,8 @@ TEST_F(GroupOperationsTest, AnOffsetDeletionCoversAnEarlierCommit) {
     GroupCoordinator groups(world_.loop(), random_, store(), {});
     store().commit("g", {{"a", 0, {Offset{8}}}}, [](const Status&) {});
     const auto request = [&](const Done& done) {
-        groups.forget_offsets("g", {{"a", 0}}, [done](ErrorCode error, auto) { done(error); });
+        groups.forget_offsets("g", {{"a", 0}},
+                              [done](ErrorCode error, const auto&) { done(error); });
     };
     EXPECT_EQ(finish(request), ErrorCode::kNone);
     EXPECT_FALSE(store().committed("g", "a", 0));

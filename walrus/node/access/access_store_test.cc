@@ -142,7 +142,7 @@ TEST_F(AccessStoreTest, ALimitRejectsTheWholeChangeAndDeletingStillWorks) {
 }
 
 TEST_F(AccessStoreTest, TheLimitFollowsThatOfTheMetadata) {
-    notebook.limit_bytes = 16 * 100'000;
+    notebook.limit_bytes = std::uint64_t{16} * 100'000;
     EXPECT_TRUE(commit(large_user(0, 60'000)));
     EXPECT_THAT(rejection_of(large_user(1, 60'000)), ::testing::HasSubstr("is 100000"));
 }

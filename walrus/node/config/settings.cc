@@ -443,6 +443,11 @@ std::vector<Setting> storage_settings() {
             "If WAL files of this total size wait for a rewrite, the rewrite exceeds "
             "wal_rewrite_percent to keep pace with producers, and slows them down if necessary. "
             "With 0, the backlog can grow without limit."),
+    };
+}
+
+std::vector<Setting> thread_and_disk_settings() {
+    return {
         number<&C::workers, 1, 64>("workers",
                                    "Number of threads that read records from disk when they are "
                                    "not in memory (Kafka: num.io.threads)."),
@@ -572,6 +577,7 @@ std::vector<Setting> make_settings() {
     add("Share groups", share_settings());
     add("Transactions", coordinator_settings());
     add("Storage", storage_settings());
+    add("Storage", thread_and_disk_settings());
     add("Object storage", object_store_settings());
     add("Cluster", cluster_settings());
     add("Cluster", maintenance_settings());
