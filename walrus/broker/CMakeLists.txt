@@ -17,7 +17,7 @@ set_source_files_properties(${remote_sources} ${remote_tests} PROPERTIES WALRUS_
 walrus_room(broker
   HEADERS broker.h broker_options.h call_codec.h cluster_broker.h cluster_notebook.h core.h
           counters.h latency_histogram.h notes.h outcomes.h proposer.h timed_env.h turns.h types.h
-          worker_pool.h cancel_scope.h leader_probe.h
+          worker_pool.h cancel_scope.h leader_probe.h call_router.h
           groups/consumer_group.h groups/group_types.h groups/groups.h
           groups/kept_groups.h groups/offsets.h partition/abort_search.h partition/batch_cursor.h
           partition/expiry.h partition/local_reads.h partition/partition.h
@@ -47,7 +47,7 @@ walrus_room(broker
           share/share_config.h share/share_context.h share/share_coordinator.h share/share_group.h
           share/share_groups.h share/share_options.h share/share_request.h share/share_sessions.h
           share/state_writer.h groups/group_operations.h
-  SOURCES partition/abort_search.cc groups/assignments.cc groups/target_assignment.cc
+  SOURCES partition/abort_search.cc topics/assignments.cc groups/target_assignment.cc
           partition/batch_cursor.cc call_codec.cc cluster_broker.cc topics/cluster_configs.cc
           compaction/compaction.cc compaction/compaction_plan.cc compaction/compactor.cc
           groups/consumer_group.cc groups/consumer_group_image.cc partition/expiry.cc
@@ -85,7 +85,7 @@ walrus_room(broker
           share/share_group.cc share/share_groups.cc share/share_partition.cc
           share/share_sessions.cc share/state_writer.cc
           groups/group_operations.cc share/share_operations.cc transactions/markers.cc
-          leader_probe.cc partition/recompression.cc partition/end_reader.cc
+          leader_probe.cc partition/recompression.cc partition/end_reader.cc call_router.cc
           partition/appender_transactions.cc
   DEPS    walrus::base walrus::cluster_member walrus::cluster_segments walrus::env walrus::net
           walrus::objectstore walrus::protocol walrus::records walrus::wal

@@ -94,8 +94,8 @@ void ClusterBroker::start(member::ClusterMember& member) {
         shards_.push_back(std::make_unique<ShardClient>(core_, member.shard_link(number)));
     for (const auto& shard : shards_) core_.shards.push_back(shard.get());
     member.set_call_handler(
-        [this](cluster::NodeId, std::string_view request, std::function<void(std::string)> answer) {
-            records_.on_call(request, std::move(answer));
+        [this](cluster::NodeId, std::string_view request, const CallRouter::Respond& respond) {
+            calls_.route(request, respond);
         });
     for (const auto& [id, topic] : core_.state().data().topics) topic_changed(id);
     state_replaced();

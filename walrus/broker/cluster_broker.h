@@ -23,6 +23,7 @@
 
 #include "walrus/base/lookup_cache.h"
 #include "walrus/broker/broker_options.h"
+#include "walrus/broker/call_router.h"
 #include "walrus/broker/cluster_notebook.h"
 #include "walrus/broker/core.h"
 #include "walrus/broker/groups/offsets.h"
@@ -156,6 +157,7 @@ private:
     PartitionDirectory directory_;
     std::map<std::string, Partitions, std::less<>> topics_;  // Also such as do not exist yet.
     ClusterRecords records_;
+    CallRouter calls_{core_, records_, [this](cluster::TopicId id) { return find_partition(id); }};
     std::unique_ptr<RemoteStorage> remote_storage_;
     std::unique_ptr<ShareGroups> share_groups_;
     // Nodes that are down, and when that was seen first.

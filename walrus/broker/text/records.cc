@@ -1,22 +1,16 @@
 #include "walrus/broker/text/records.h"
 
-#include <algorithm>
 #include <utility>
 
+#include "walrus/broker/call_codec.h"
 #include "walrus/broker/outcomes.h"
-#include "walrus/broker/partition/end_reader.h"
-#include "walrus/broker/remote/remote_storage.h"
 #include "walrus/broker/topics/topic_names.h"
-#include "walrus/broker/transactions/implicit_adds.h"
-#include "walrus/broker/transactions/markers.h"
-#include "walrus/records/batch_check.h"
 
 namespace walrus::broker {
 
 namespace {
 
 constexpr std::uint64_t kGetRetryMs = 20;
-constexpr std::uint64_t kMostReadBytes = 16 << 20;
 
 using Got = Result<std::optional<std::string>>;
 
@@ -25,17 +19,6 @@ Got get_answer(const Result<std::string>& bytes) {
     if (!answer) return Error{Errc::kTimeout, "get: " + answer.error().message};
     if (answer->error) return *std::move(answer->error);
     return std::move(answer->value);
-}
-
-std::optional<Error> error_of(const Status& status) {
-    return status ? std::nullopt : std::optional<Error>(status.error());
-}
-
-AppendDone answered_by(const std::function<void(std::string)>& done) {
-    return [done](const AppendResult& result) {
-        done(encode_answer(
-            AppendAnswer{result.outcome, error_of(result.status), result.base_offset}));
-    };
 }
 
 // No record was given up, so asking again does no harm.
@@ -182,116 +165,6 @@ void ClusterRecords::get_here(cluster::TopicId id, RecordCallback done) {
         return done(Error{Errc::kNotFound, "get: the topic is not known here"});
     if (!core_.leads(*topic)) return done(not_leader(topic->name));
     cursors_.of(topic->name, *partition).get(std::move(done));
-}
-
-// --- for other nodes ---
-
-void ClusterRecords::on_call(std::string_view request,
-                             std::function<void(std::string)> answer_with) {
-    const Result<Call> call = decode_call(request);
-    if (!call) {
-        // Whatever was asked: all kinds of answers to it say so in the same way.
-        return answer_with(encode_answer(AppendAnswer{.error = call.error()}));
-    }
-    std::visit([&](const auto& body) { answer(body, answer_with); }, *call);
-}
-
-void ClusterRecords::answer(const AppendCall& call, const std::function<void(std::string)>& done) {
-    const auto fail = [&](Error error) {
-        done(encode_answer(AppendAnswer{.error = std::move(error)}));
-    };
-    ClusterPartitionView* partition = find_partition_(call.topic);
-    // The caller may have newer metadata, and will try again.
-    if (partition == nullptr)
-        return fail({Errc::kNotLeader, "append: the topic is not known here"});
-    const auto checked =
-        records::check_batch(as_bytes(call.batch.data.text()),
-                             core_.max_batch_bytes(core_.topic(call.topic)), records::Gaps::kTaken);
-    if (!checked) return fail(checked.error());
-    if (checked->records != call.batch.records)
-        return fail({Errc::kInvalidArgument, "append: the batch has another number of records"});
-    partition->append(call.batch, answered_by(done));
-}
-
-void ClusterRecords::answer(const MarkCall& call, const std::function<void(std::string)>& done) {
-    write_marker(find_partition_(call.topic), call, answered_by(done));
-}
-
-void ClusterRecords::answer(const MarkersCall& call, const std::function<void(std::string)>& done) {
-    write_markers(core_, find_partition_, call, done);
-}
-
-void ClusterRecords::answer(const AddPartitionsCall& call,
-                            const std::function<void(std::string)>& done) {
-    core_.implicit_adds->serve(call, answered_by(done));
-}
-
-void ClusterRecords::answer(const HighWatermarksCall& call,
-                            const std::function<void(std::string)>& done) {
-    // A call without partitions comes from a LeaderProbe.  Its client will come here next, and must
-    // find the topics and the leadership that the other broker has described.
-    if (call.partitions.empty() && core_.member != nullptr)
-        return core_.member->read_barrier(
-            [this, done, alive = std::weak_ptr(core_.alive)](const Status& caught_up) {
-                if (caught_up && !alive.expired() && core_.member != nullptr)
-                    done(encode_answer(HighWatermarksAnswer()));
-            });
-    HighWatermarksAnswer led;
-    for (const cluster::TopicId id : call.partitions) {
-        const ClusterPartitionView* const partition = find_partition_(id);
-        if (partition != nullptr && partition->is_led_here())
-            led.offsets[id] = partition->readable_offsets().high_watermark;
-    }
-    done(encode_answer(led));
-}
-
-void ClusterRecords::answer(const QuorumCall&, const std::function<void(std::string)>& done) {
-    QuorumAnswer progress;
-    if (core_.member != nullptr)
-        progress.replicated = core_.cluster_member->metadata_facts().replicated;
-    done(encode_answer(progress));
-}
-
-void ClusterRecords::answer(const PartitionEndsCall& call,
-                            const std::function<void(std::string)>& done) {
-    serve_partition_ends(core_, find_partition_, call,
-                         [done](const PartitionEndsAnswer& ends) { done(encode_answer(ends)); });
-}
-
-void ClusterRecords::answer(const CutCall& call, const std::function<void(std::string)>& done) {
-    if (core_.remote_storage != nullptr) return core_.remote_storage->serve(call, done);
-    const std::string broker = "broker " + std::to_string(core_.self());
-    done(encode_answer(CutAnswer{
-        .error = Error{Errc::kInvalidArgument, broker + " was started without object_store"}}));
-}
-
-void ClusterRecords::answer(const UploadCall& call, const std::function<void(std::string)>& done) {
-    if (core_.remote_storage != nullptr) core_.remote_storage->serve(call);
-    done(encode_answer(CutAnswer()));
-}
-
-void ClusterRecords::answer(const GetCall& call, const std::function<void(std::string)>& done) {
-    get_here(call.topic, [done](Got record) {
-        GetAnswer answer;
-        if (record)
-            answer.value = *std::move(record);
-        else
-            answer.error = record.error();
-        done(encode_answer(answer));
-    });
-}
-
-void ClusterRecords::answer(const ReadCall& call, const std::function<void(std::string)>& done) {
-    if (core_.member == nullptr) return done(encode_answer(ReadAnswer{.error = broker_closed()}));
-    core_.member->read(call.topic, call.from, std::min(call.max_bytes, kMostReadBytes),
-                       [done](Result<std::vector<member::ReadBatch>> batches) {
-                           ReadAnswer answer;
-                           if (batches)
-                               answer.batches = *std::move(batches);
-                           else
-                               answer.error = batches.error();
-                           done(encode_answer(answer));
-                       });
 }
 
 // --- what goes on ---

@@ -1,4 +1,4 @@
-// ClusterRecords: PUT and GET from any node, and what other nodes ask of this one for them.
+// ClusterRecords: PUT and GET of the text protocol, from any broker.
 #pragma once
 
 #include <functional>
@@ -9,7 +9,6 @@
 #include <string_view>
 #include <vector>
 
-#include "walrus/broker/call_codec.h"
 #include "walrus/broker/core.h"
 #include "walrus/broker/partition/partition_view.h"
 #include "walrus/broker/text/put_queue.h"
@@ -17,8 +16,6 @@
 #include "walrus/broker/text/shared_cursor.h"
 
 namespace walrus::broker {
-
-// This node's partition object of a topic, or null.
 
 // On the loop.  `core`, `offsets` and the partitions outlive it.
 class ClusterRecords final : public RecordService {
@@ -28,8 +25,8 @@ public:
     void put(std::string_view topic, Bytes value, StatusCallback done) override;
     void get(std::string_view topic, RecordCallback done) override;
 
-    // A request of another node, or of this one.
-    void on_call(std::string_view request, std::function<void(std::string)> answer);
+    // Serves a GET of a partition that this broker leads.
+    void get_here(cluster::TopicId topic, RecordCallback done);
     void topic_changed(cluster::TopicId topic);
     void close();
 
@@ -46,20 +43,6 @@ private:
     void try_get(const std::shared_ptr<Getting>& getting);
     void on_got(const std::shared_ptr<Getting>& getting, Result<std::optional<std::string>> record);
     void finish(const std::shared_ptr<Getting>& getting, Result<std::optional<std::string>> record);
-    void get_here(cluster::TopicId topic, RecordCallback done);
-
-    // What a call asks, by its kind.
-    void answer(const AppendCall& call, const std::function<void(std::string)>& done);
-    void answer(const GetCall& call, const std::function<void(std::string)>& done);
-    void answer(const ReadCall& call, const std::function<void(std::string)>& done);
-    void answer(const AddPartitionsCall& call, const std::function<void(std::string)>& done);
-    void answer(const HighWatermarksCall& call, const std::function<void(std::string)>& done);
-    void answer(const MarkCall& call, const std::function<void(std::string)>& done);
-    void answer(const MarkersCall& call, const std::function<void(std::string)>& done);
-    void answer(const QuorumCall& call, const std::function<void(std::string)>& done);
-    void answer(const PartitionEndsCall& call, const std::function<void(std::string)>& done);
-    void answer(const CutCall& call, const std::function<void(std::string)>& done);
-    void answer(const UploadCall& call, const std::function<void(std::string)>& done);
 
     MainCore& core_;
     const FindPartition find_partition_;
