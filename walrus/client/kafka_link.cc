@@ -145,7 +145,7 @@ Status KafkaLink::log_in() {
     if (chosen->error != ErrorCode::kNone)
         return login_error(
             "the listener does not offer this SASL mechanism; check the broker's "
-            "client_authentication (client_login) setting, and whether the mechanism needs TLS");
+            "client_authentication setting, and whether the mechanism needs TLS");
     if (is_token) return present_token();
     if (!hash) {
         const auto accepted = exchange_sasl('\0' + sasl_.username + '\0' + sasl_.password);

@@ -338,8 +338,7 @@ void NodeServer::set_rules(std::shared_ptr<const Rules> rules) {
         log(LogLevel::kInfo, fmt::format("loaded {} ACLs from the ACL file",
                                          std::ranges::count_if(rules->all(), &Rule::is_listed)));
     else if (guard_.file_rules() != nullptr)
-        log(LogLevel::kWarn,
-            "authorization is now off, because acl_file (client_rules) was removed");
+        log(LogLevel::kWarn, "authorization is now off, because acl_file was removed");
     guard_.set_rules(std::move(rules));
 }
 

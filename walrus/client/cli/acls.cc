@@ -180,7 +180,7 @@ void add_acls(CLI::App& app, Context& context) {
     noun->footer(
         "\nExamples:\n  walrus-cli acls add allow alice read,write topic:orders\n"
         "  walrus-cli acls list\n\n"
-        "A broker enforces ACLs only if acl_file (client_rules), super_users or\n"
+        "A broker enforces ACLs only if acl_file, super_users or\n"
         "allow_everyone_if_no_acl_found is set.");
     noun->add_subcommand("list", "List the ACLs, including those from the controller's ACL file")
         ->footer(

@@ -195,7 +195,7 @@ ExitCode delete_user(const Context& context, const UserArguments& arguments) {
         return context.fail(
             {Errc::kNotFound,
              fmt::format("the cluster stores no credentials for user {}; a user defined in "
-                         "users_file (client_users) must be removed from that file on each broker",
+                         "users_file must be removed from that file on each broker",
                          arguments.name)});
     return change_user<AlterUserScramCredentialsResponse>(context, request, arguments.name,
                                                           "deleted");
@@ -225,9 +225,8 @@ void add_users(CLI::App& app, Context& context) {
     add("delete", "Delete a user's SCRAM credentials (ACLs and quotas are kept)", "alice",
         delete_user);
     add_set_quotas(*noun, "limit", "Set quotas for a user (the same as `quotas set`)", context);
-    CLI::App* line =
-        add("line", "Print a SCRAM credential as a line for the broker's users_file (client_users)",
-            "alice >> users.txt", print_credential);
+    CLI::App* line = add("line", "Print a SCRAM credential as a line for the broker's users_file",
+                         "alice >> users.txt", print_credential);
     line->add_option("--mechanism", arguments->mechanism,
                      "SASL mechanism: SCRAM-SHA-256 or SCRAM-SHA-512")
         ->capture_default_str();

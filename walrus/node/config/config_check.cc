@@ -137,7 +137,7 @@ void check_client_login(const Config& config, std::vector<std::string>& problems
     if (config.client_login != ClientUse::kOff && !config.has_password_users() &&
         !config.oauth.is_enabled())
         problems.emplace_back(
-            "users_file (client_users): must be set when client_authentication (client_login) is "
+            "users_file: must be set when client_authentication is "
             "allowed or required, unless sasl_oauthbearer_expected_issuer turns OAUTHBEARER on");
     check_oauth_settings(config, problems);
     if (const auto listeners = configured_listeners(config); !listeners)
@@ -149,7 +149,7 @@ void check_client_login(const Config& config, std::vector<std::string>& problems
 void check_settings_take_effect(const Config& config, std::vector<std::string>& problems) {
     if (!config.client_users.empty() && config.client_login == ClientUse::kOff)
         problems.emplace_back(
-            "users_file (client_users): has no effect while client_authentication (client_login) "
+            "users_file: has no effect while client_authentication "
             "is off; set that to required, or remove users_file");
     const bool has_tls = config.client_tls != ClientUse::kOff;
     const net::TlsFiles& files = config.client_tls_files;
@@ -182,7 +182,7 @@ struct DoorSetting {
 void check_doors(const Config& config, std::vector<std::string>& problems) {
     const bool is_in_cluster = config.expects_peers();
     const std::array<DoorSetting, 4> doors = {
-        {{"client_port", config.client_host, config.client_port.value_or(0)},
+        {{"text_port", config.client_host, config.client_port.value_or(0)},
          {"kafka_port", config.kafka_host, config.kafka_port.value_or(0)},
          {"admin_port", config.admin_host, config.admin_port.value_or(0)},
          {"raft_port", config.raft_host, is_in_cluster ? config.raft_port : 0U}}};
@@ -198,7 +198,7 @@ void check_doors(const Config& config, std::vector<std::string>& problems) {
     if (!config.client_port && !config.kafka_port && config.kafka_listeners.empty() &&
         !config.imported.is_seed_registry)
         problems.emplace_back(
-            "client_port, kafka_port: both are off; enable at least one client listener");
+            "text_port, kafka_port: both are off; enable at least one client listener");
     const std::string advertised = config.advertised_kafka_host();
     if (config.kafka_port && is_any_address(advertised))
         problems.push_back(
@@ -246,11 +246,10 @@ std::vector<std::string> problems_of(const Config& config) {
             "io_backend, disable_io_uring: the uring backend requires io_uring; change one of the "
             "two settings");
     if (config.ring_size_bytes % 4096 != 0 || config.log_file_bytes % 4096 != 0)
-        problems.emplace_back(
-            "ring_size_bytes, wal_file_bytes (log_file_bytes): must be multiples of 4096");
+        problems.emplace_back("ring_size_bytes, wal_file_bytes: must be multiples of 4096");
     if (config.log_file_bytes < config.ring_size_bytes)
         problems.push_back(
-            fmt::format("wal_file_bytes (log_file_bytes): {} must not be below ring_size_bytes "
+            fmt::format("wal_file_bytes: {} must not be below ring_size_bytes "
                         "({}), because the largest record batch must fit into one WAL file",
                         config.log_file_bytes, config.ring_size_bytes));
     if (config.group_min_session_timeout_ms > config.group_max_session_timeout_ms)

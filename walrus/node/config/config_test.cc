@@ -337,14 +337,14 @@ TEST_F(ConfigTest, TwoDoorsNeedTwoPorts) {
         return resolved ? "no error" : resolved.error().message;
     };
     EXPECT_EQ(both("127.0.0.1"),
-              "client_port, admin_port: both are 9000; each listener needs its own port");
+              "text_port, admin_port: both are 9000; each listener needs its own port");
     EXPECT_THAT(both("0.0.0.0"), HasSubstr("both are 9000"));
     EXPECT_EQ(both("127.0.0.2"), "no error");
     EXPECT_EQ(error_of(flag("client_port", {"6000"})), "no error") << "raft_port is of clusters";
     EXPECT_THAT(resolve_config(std::vector{flag("client_port", {"6000"}), flag("bootstrap", {""})})
                     .error()
                     .message,
-                HasSubstr("client_port, raft_port"));
+                HasSubstr("text_port, raft_port"));
 }
 
 TEST_F(ConfigTest, VariablesOfTheClientAreNoSlips) {

@@ -91,7 +91,7 @@ std::string check_listener(const Config& config, const kafka::Listener& listener
         return config.listener_security.contains(listener.name + key);
     };
     if (listener.needs_login && config.client_login == ClientUse::kOff)
-        return "uses SASL, so client_authentication (client_login) must be allowed or required";
+        return "uses SASL, so client_authentication must be allowed or required";
     if (!listener.has_tls) return "";
     if (sets(".tls_cert") != sets(".tls_key")) return "must set both tls_cert and tls_key";
     if (!sets(".tls_cert") && config.client_tls == ClientUse::kOff)

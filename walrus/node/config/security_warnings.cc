@@ -63,11 +63,13 @@ SecurityWarnings listener_warnings(const Config& config, const OpenPorts& ports,
     if (config.admin_token_file.empty() && !knows_clients(config) && !config.has_authorization())
         add("admin", ports.admin);
     if (open.empty()) return {};
-    return {{"unauthenticated_listeners",
-             fmt::format("listeners {} accept unauthenticated clients with full access; set "
-                         "client_login, client_tls_auth, acl_file or admin_token_file, or restrict "
-                         "them with a firewall",
-                         fmt::join(open, ", "))}};
+    return {
+        {"unauthenticated_listeners",
+         fmt::format(
+             "listeners {} accept unauthenticated clients with full access; set "
+             "client_authentication, client_tls_auth, acl_file or admin_token_file, or restrict "
+             "them with a firewall",
+             fmt::join(open, ", "))}};
 }
 
 SecurityWarning reload_warning(const std::string& problem) {
@@ -111,7 +113,7 @@ SecurityWarnings access_warnings(const Guard& guard) {
     if (const std::vector<std::string> shadowed = guard.shadowed_users(); !shadowed.empty())
         warnings.push_back(
             {"shadowed_credentials",
-             fmt::format("{} users of the credentials file (client_users) also have a password "
+             fmt::format("{} users of the credentials file (users_file) also have a password "
                          "stored in the cluster, which would start to work if they were removed "
                          "from the file; remove it with `walrus-cli users delete {}`",
                          shadowed.size(), shadowed.front())});

@@ -15,11 +15,11 @@ using namespace protocol::kafka;
 namespace {
 
 constexpr const char* kWhereRulesAre =
-    "the ACL is defined in the ACL file (client_rules); change that file on every broker and "
+    "the ACL is defined in the ACL file (acl_file); change that file on every broker and "
     "reload";
 constexpr const char* kNoRules =
     "authorization is off, so this broker enforces no ACLs, including those stored in the cluster; "
-    "set acl_file (client_rules) to a file with a line such as 'super ADMIN'";
+    "set acl_file to a file with a line such as 'super ADMIN'";
 
 // One DeleteAcls request may compare and delete so many ACLs.
 constexpr std::size_t kMaxComparedAcls = 10'000'000;

@@ -412,7 +412,7 @@ TEST_F(AccessTest, WhoWouldChangeRulesIsToldWhereTheyAre) {
     const DeleteAclsRequest request{.filters = {{.pattern_type = PatternType::kAny}}};
     const auto refused = call<DeleteAclsResponse>(3, request).results.at(0);
     EXPECT_EQ(refused.error, ErrorCode::kPolicyViolation);
-    EXPECT_NE(refused.error_message->find("client_rules"), std::string::npos);
+    EXPECT_NE(refused.error_message->find("acl_file"), std::string::npos);
 }
 
 // Else a client that knows a topic by the id of one that was deleted would never look again.

@@ -38,7 +38,7 @@ void edit_book(const Context& context, Call call, Operation needed, Edit edit) {
     if (context.guard == nullptr)
         return refuse(call, ErrorCode::kPolicyViolation,
                       "this broker cannot store users, ACLs or quotas; use the files of "
-                      "client_users and client_rules");
+                      "users_file and acl_file");
 
     const auto response =
         std::make_shared<std::invoke_result_t<Edit, const AccessState&, AccessChange&>>();

@@ -40,7 +40,7 @@ Result<std::shared_ptr<const Users>> Users::parse(const std::string& path, std::
         const std::vector<std::string> words = split_words(std::string(line));
         if (words.empty() || words[0].starts_with('#')) continue;
         const auto refuse = [&](const std::string& why) {
-            problems += fmt::format("{}client_users: {}:{}: {}", problems.empty() ? "" : "\n", path,
+            problems += fmt::format("{}users_file: {}:{}: {}", problems.empty() ? "" : "\n", path,
                                     number, why);
         };
         if (words.size() != 3) {

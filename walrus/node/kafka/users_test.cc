@@ -56,10 +56,10 @@ TEST_F(UsersTest, EachWrongLineIsNamed) {
     ASSERT_FALSE(users);
     EXPECT_EQ(users.error().code, Errc::kInvalidArgument);
     EXPECT_THAT(users.error().message,
-                ::testing::MatchesRegex("client_users: users.txt:1: expected a user.*\n"
-                                        "client_users: users.txt:3: mechanism 'PLAIN'.*\n"
-                                        "client_users: users.txt:4: SCRAM: salt.*\n"
-                                        "client_users: users.txt:5: user 'alice' already.*"));
+                ::testing::MatchesRegex("users_file: users.txt:1: expected a user.*\n"
+                                        "users_file: users.txt:3: mechanism 'PLAIN'.*\n"
+                                        "users_file: users.txt:4: SCRAM: salt.*\n"
+                                        "users_file: users.txt:5: user 'alice' already.*"));
 }
 
 // Who guesses names learns nothing from the salt or the rounds.

@@ -77,11 +77,11 @@ class Access(Served):
         for words in ("users set root", "users delete root"):
             refused = self.cli(words, "taken over")
             self.assertNotEqual(refused.returncode, 0, words)
-            self.assertIn("client_users", refused.stderr)
+            self.assertIn("users_file", refused.stderr)
         rejected = self.cli("acls list", who=("root", "taken over"))
         self.assertIn("cannot authenticate as", rejected.stderr)
         self.assertNotEqual(self.kcat("-L", "root", "taken over", "SCRAM-SHA-512").returncode, 0)
-        self.assertIn("client_rules", self.cli("acls remove allow root all cluster").stderr)
+        self.assertIn("acl_file", self.cli("acls remove allow root all cluster").stderr)
 
     def test_a_listener_tells_its_own_addresses_and_takes_its_own_protocol_only(self):
         def told():

@@ -279,7 +279,8 @@ bool KafkaConnection::is_stranger() const {
 
 bool KafkaConnection::has_session() {
     if (is_stranger()) {
-        report_rejection("the client sent a request before it authenticated (client_login)");
+        report_rejection(
+            "the client sent a request before it authenticated (client_authentication)");
         return false;
     }
     if (!sasl_.has_expiry() || !sasl_.is_session_over(service_.loop.now_ms())) return true;
