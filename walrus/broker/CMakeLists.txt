@@ -60,7 +60,7 @@ walrus_room(broker
           partition/reader.cc text/records.cc text/shared_cursor.cc partition/time_index.cc
           partition/time_search.cc timed_env.cc topics/topic_config_table.cc topics/topic_admin.cc
           topics/topic_uuids.cc topics/data_directories.cc topics/topic_finisher.cc
-          topics/legacy_topics.cc topics/topic_checks.cc topics/topic_conversion.cc
+          topics/pending_change.cc topics/topic_checks.cc topics/topic_conversion.cc
           topics/topic_defaults.cc topics/topic_requests.cc topics/topic_updater.cc
           transactions/transaction.cc
           transactions/forced_abort.cc transactions/pending_offsets.cc

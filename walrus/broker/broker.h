@@ -190,7 +190,6 @@ public:
                            StatusCallback done) = 0;
     // Returns a number that changes whenever the text is written, or 0 if there is no such text.
     virtual std::uint64_t version(std::string_view name) const = 0;
-    virtual std::uint32_t cluster_version() const = 0;
     // Returns the cluster's max_metadata_bytes.
     virtual std::uint64_t metadata_limit_bytes() const = 0;
     // Waits until this broker has applied every metadata command that was committed before the
@@ -301,17 +300,6 @@ public:
                                    StatusCallback done) = 0;
 };
 
-// What the cluster's version and origin allow an OffsetStore to do.
-struct OffsetStoreFeatures {
-    // Group metadata may use the formats of cluster version 3, and may be appended to.
-    bool has_large_groups = false;
-    bool has_mixed_groups = false;  // A KIP-848 group may store members of the classic protocol.
-    bool has_assignment_epochs = false;  // It may store when its members got their partitions.
-    bool can_expire = false;
-    // The release that created the cluster had offset expiry, so no user expects offsets to stay.
-    bool expires_by_default = false;
-};
-
 // The committed offsets of consumer groups.  Deleting a topic deletes its offsets.  The group "" is
 // the shared cursor of the text protocol.
 class OffsetStore {
@@ -350,13 +338,15 @@ public:
     // deletion.
     virtual void expire_offsets(std::string_view group, const std::vector<TopicPartition>& places,
                                 std::function<void(const Result<std::size_t>&)> done) = 0;
-    virtual OffsetStoreFeatures features() const = 0;
+    // Returns true if the release that created the cluster had offset expiry, so that no user
+    // expects offsets to stay.
+    virtual bool expires_by_default() const = 0;
 
     // What the coordinator of a group must know after a restart, in bytes of its own; "": nothing,
     // and forget_group() ends it, too.  Durable when answered.
     virtual void keep_group(std::string_view group, std::string image, StatusCallback done) = 0;
     virtual std::string kept_group(std::string_view group) const = 0;
-    // Appends to the metadata, which needs OffsetStoreFeatures::has_large_groups.  A coordinator's
+    // Appends to the metadata.  A coordinator's
     // first write, and its first write after an error, must be keep_group().  With empty `bytes`,
     // this only waits for the earlier writes.
     virtual void append_group(std::string_view group, std::string_view bytes,

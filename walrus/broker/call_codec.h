@@ -50,8 +50,8 @@ struct MarkCall {
 
     bool operator==(const MarkCall&) const = default;
 };
-// Add these partitions to the producer's transaction, if you are the coordinator.  It is sent from
-// cluster version 4 on, and gets the response of an append.
+// Add these partitions to the producer's transaction, if you are the coordinator.  It gets
+// the response of an append.
 struct AddPartitionsCall {
     cluster::ProducerId producer = 0;
     std::uint16_t epoch = 0;
@@ -59,8 +59,7 @@ struct AddPartitionsCall {
 
     bool operator==(const AddPartitionsCall&) const = default;
 };
-// Return the high watermarks of those partitions that you lead.  It is sent from cluster version 5
-// on.
+// Return the high watermarks of those partitions that you lead.
 struct HighWatermarksCall {
     std::vector<cluster::TopicId> partitions = {};
 
@@ -79,7 +78,7 @@ struct PartitionCut {
     bool operator==(const PartitionCut&) const = default;
 };
 // Report the ends of those partitions that you lead in at least this segment, and upload their
-// records up to there.  This request and the next are sent from cluster version 6 on.
+// records up to there.
 struct CutCall {
     std::vector<cluster::SegmentKey> partitions = {};
 
@@ -92,7 +91,7 @@ struct UploadCall {
     bool operator==(const UploadCall&) const = default;
 };
 
-// Like MarkCall, for several partitions.  It is sent from cluster version 8 on.
+// Like MarkCall, for several partitions.
 struct MarkersCall {
     std::vector<cluster::TopicId> partitions = {};
     cluster::ProducerId producer = 0;
@@ -101,8 +100,7 @@ struct MarkersCall {
     bool operator==(const MarkersCall&) const = default;
 };
 
-// Report how much of the metadata log each broker has, if you are the controller.  It is sent from
-// cluster version 8 on.
+// Report how much of the metadata log each broker has, if you are the controller.
 struct QuorumCall {
     bool operator==(const QuorumCall&) const = default;
 };

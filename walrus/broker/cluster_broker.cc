@@ -293,8 +293,7 @@ void ClusterBroker::time_down_brokers() {
 
 void ClusterBroker::describe_quorum(std::function<void(const ClusterDescription&)> done) {
     ClusterDescription known = cluster();
-    if (core_.member == nullptr || known.controller < 0 || known.controller == known.self ||
-        core_.state().cluster_version() < cluster::kClusterVersion8)
+    if (core_.member == nullptr || known.controller < 0 || known.controller == known.self)
         return done(known);
     auto on_response = [known = std::move(known),
                         done = std::move(done)](const Result<std::string>& bytes) mutable {

@@ -38,9 +38,6 @@ public:
     std::uint64_t version(std::string_view name) const override {
         return core_.member == nullptr ? 0 : core_.state().note(name).version;
     }
-    std::uint32_t cluster_version() const override {
-        return core_.member == nullptr ? 0 : core_.state().cluster_version();
-    }
     std::uint64_t metadata_limit_bytes() const override {
         return core_.member == nullptr ? UINT64_MAX
                                        : cluster::metadata_limit_bytes(core_.state().data());

@@ -78,9 +78,6 @@ struct Core {
         loop.after_ms(after_ms, std::move(guarded));
     }
 
-    bool has_transaction_version_2() const {
-        return member != nullptr && state().cluster_version() >= cluster::kClusterVersion4;
-    }
     bool is_draining() const {
         const cluster::Node* const node = state().node(self());
         return node != nullptr && node->state == cluster::NodeState::kDraining;

@@ -8,8 +8,7 @@
 namespace walrus::broker {
 
 void LeaderProbe::confirm(std::set<BrokerId> leaders, std::function<void(bool)> done) {
-    if (core_.member == nullptr || core_.state().cluster_version() < cluster::kClusterVersion5)
-        return done(false);
+    if (core_.member == nullptr) return done(false);
     leaders.insert(static_cast<BrokerId>(core_.self()));
     queued_.push_back({std::move(leaders), std::move(done)});
     begin_round();

@@ -22,7 +22,7 @@ enum class Mutant : std::uint8_t {
     kTombstoneRemovedEarly,    // Compaction ignores delete.retention.ms.
     kIdsExpireEarly,           // Transactional ids expire after half of their retention.
     kIdsNeverExpire,           // Idle transactional ids are kept for ever.
-    kNewFormatTooEarly,        // A transaction records its groups at cluster version 1.
+    kNewFormatTooEarly,        // An upload has checksums at cluster version 8.
     kFollowerIgnoresOpenTransactions,  // A follower reads past its last stable offset.
     kCheckpointIgnoresCommits,         // Transactions commit while a checkpoint is cut.
     kCheckpointKeepsOpenTransactions,  // A checkpoint does not abort the open transactions.

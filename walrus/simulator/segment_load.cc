@@ -31,7 +31,7 @@ cluster::SegmentNodeOptions node_options(std::uint64_t seed) {
 
 SegmentLoad::SegmentLoad(std::uint64_t seed, SegmentTrace* trace, bool forgets)
     : random_(seed ^ 0x5e95e95e9), deletes_(seed % 3 == 0) {
-    raises_version_ = seed % 5 != 0;
+    version_ = seed % 5 != 0 ? cluster::kMaxClusterVersion : cluster::kMinServedVersion;
     options_.node = node_options(seed);
     options_.cluster = 1 + (seed >> 1);
     options_.watcher = this;

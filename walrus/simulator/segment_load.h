@@ -147,7 +147,7 @@ private:
     std::uint64_t values_ = 0;
     std::uint64_t create_asked_ns_ = 0;
     std::uint64_t version_asked_ns_ = 0;
-    bool raises_version_ = false;
+    cluster::ClusterVersion version_ = cluster::kMaxClusterVersion;
     std::uint64_t remove_asked_ns_ = 0;
     std::uint64_t last_request_ns_ = 0;
     std::optional<std::uint64_t> healed_ns_;

@@ -41,18 +41,14 @@ SimSegments& SegmentLoad::leader_or(SimSegments& node, const std::string& name) 
     return leader != nullptr ? *leader : node;
 }
 
-// The segment protocol behaves differently from cluster version 3 on, so most runs use it.
 void SegmentLoad::raise_cluster_version(SimSegments& node) {
-    if (!raises_version_ || node.state().cluster_version() == cluster::kMaxClusterVersion ||
-        now_ns() < version_asked_ns_ + kRetryNs)
-        return;
+    if (node.state().is_served() || now_ns() < version_asked_ns_ + kRetryNs) return;
     version_asked_ns_ = now_ns();
-    node.propose(cluster::set_version_state(
-        {.current = cluster::kMaxClusterVersion, .target = cluster::kMaxClusterVersion}));
+    node.propose(cluster::convert_cluster({}, version_));
 }
 
 void SegmentLoad::create_data_topics(SimSegments& node) {
-    if (now_ns() < create_asked_ns_ + kRetryNs) return;
+    if (!node.state().is_served() || now_ns() < create_asked_ns_ + kRetryNs) return;
     for (std::size_t i = 0; i < topics_.size(); ++i) {
         if (node.state().find_topic(topics_[i]) != nullptr) continue;
         const auto next = cluster::place_segment(

@@ -40,8 +40,7 @@ Compaction::Compaction(Core& core, const cluster::Topic& topic, const Compaction
                        StatusCallback done)
     : core_(core),
       topic_(topic.id),
-      config_version_(cluster::cleanup_condition(core.state(), topic)),
-      stores_leader_epochs_(core.state().cluster_version() >= cluster::kClusterVersion5),
+      config_version_(topic.version),
       before_(topic.compacted),
       ledger_(core.member->producers(topic.id)->transactions()),
       aborts_(std::make_shared<AbortSearch>(core, topic.id)),
@@ -131,8 +130,7 @@ void Compaction::take(const Batches& batches, const AbortSearch::Aborted& aborte
         if (batch.offset >= pass_end()) break;
         if (!records::is_committed(stamp_of(batch.data.text()), batch.offset, aborted)) continue;
         const Bytes bytes = as_bytes(batch.data.text());
-        const std::int32_t epoch =
-            stores_leader_epochs_ ? leader_epoch_of(core_.topic(topic_), batch) : kNoClientEpoch;
+        const std::int32_t epoch = leader_epoch_of(core_.topic(topic_), batch);
         const Status taken = is_sifting_ ? sieve_.sift(bytes, batch.offset, epoch)
                                          : sieve_.learn(bytes, batch.offset);
         if (!taken) return end(taken);

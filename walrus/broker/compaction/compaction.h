@@ -44,7 +44,6 @@ private:
     Core& core_;
     const cluster::TopicId topic_;
     const cluster::Index config_version_;  // The condition under which the output is used.
-    const bool stores_leader_epochs_;
     const cluster::Compacted before_;
     const records::TransactionLedger ledger_;
     const std::shared_ptr<AbortSearch> aborts_;

@@ -6,10 +6,7 @@ namespace {
 
 class CompactionTest : public TransactionalWorld {
 protected:
-    explicit CompactionTest(bool holds_cluster_version = false)
-        : TransactionalWorld({}, holds_cluster_version) {
-        make("t", {{"cleanup.policy", "compact"}, {"max.compaction.lag.ms", "1"}});
-    }
+    CompactionTest() { make("t", {{"cleanup.policy", "compact"}, {"max.compaction.lag.ms", "1"}}); }
 
     const cluster::ClusterState& state() { return world_.member(world_.controller()).state(); }
     const cluster::Topic& topic() { return *state().find_topic("t"); }
@@ -45,18 +42,6 @@ TEST_F(CompactionTest, OffsetsKeepTheirLeaderEpochs) {
         if (epochs.size() > 2) compact();
         for (std::size_t i = 0; i < epochs.size(); ++i) expect_epoch(Offset{i}, epochs[i]);
     }
-}
-
-class CompactionBeforeUpgradeTest : public CompactionTest {
-protected:
-    CompactionBeforeUpgradeTest() : CompactionTest(true) {}
-};
-
-TEST_F(CompactionBeforeUpgradeTest, RecordsGetTheEpochOfTheLastCompactedSegment) {
-    append("t", {"a=1"});
-    const std::int32_t epoch = append_in_new_epoch("b=1");
-    compact();
-    expect_epoch(Offset{0}, epoch);
 }
 
 TEST_F(CompactionTest, TheLastRecordOfEachKeyStaysAtItsOffset) {

@@ -77,8 +77,7 @@ void Compactor::trim_copy(const cluster::Topic& topic) {
     cluster::TrimTopics command;
     if (const Offset start = copied_retention_start(topic, *output);
         start > topic.log_start_offset())
-        command.trims.push_back(
-            {topic.id, start, cluster::cleanup_condition(core_.state(), topic)});
+        command.trims.push_back({topic.id, start, topic.version});
     const Offset deleted{std::min(topic.retained_start(), topic.compacted.end) -
                          topic.compacted.base};
     if (deleted > output->trimmed && deleted >= output->first().end())

@@ -82,14 +82,11 @@ public:
 
     // --- persistence (consumer_group_image.cc) ---
 
-    // Returns the whole group, in the format of cluster version 3.  The assignment epochs need
-    // cluster version 5.
-    std::string image(bool with_assignment_epochs = true) const;
-    // Returns the whole group in the earlier format, which repeats the topics for each member.
-    std::string legacy_image() const;
+    // Returns the whole group.
+    std::string image() const;
     // Returns what has changed since the previous call, or "" if nothing has.  An image() that was
     // made at the previous call, followed by these bytes, is an image of the current group.
-    std::string take_changes(bool with_assignment_epochs = true);
+    std::string take_changes();
     static bool is_image(std::string_view bytes);
     // Returns nothing if the image is corrupt.  Each member gets a whole session to reappear.
     static std::optional<ConsumerGroup> restore(std::string_view image, std::uint64_t now_ms);

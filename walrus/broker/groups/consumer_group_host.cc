@@ -45,8 +45,7 @@ ErrorCode ConsumerGroupHost::expel(MemberIdentity who) {
 void ConsumerGroupHost::expire_members() {
     const std::size_t count = group_.members().size();
     group_.expire(world_.loop.now_ms());
-    const bool lacks_time =
-        count == 0 && group_.empty_since_ms() == 0 && world_.offsets.features().has_large_groups;
+    const bool lacks_time = count == 0 && group_.empty_since_ms() == 0;
     if (group_.members().size() != count || lacks_time) return persist([](const Status&) {});
     update_schedule();
 }
@@ -55,8 +54,7 @@ void ConsumerGroupHost::persist(StatusCallback done) {
     if (epoch_ != world_.epoch) return done(Error{Errc::kFenced, "the coordinator has changed"});
     if (group_.members().empty() && group_.empty_since_ms() == 0)
         group_.set_empty_since_ms(std::max<std::uint64_t>(world_.loop.wall_ms(), 1));
-    const OffsetStoreFeatures features = world_.offsets.features();
-    const std::string changes = group_.take_changes(features.has_assignment_epochs);
+    const std::string changes = group_.take_changes();
     const bool needs_image =
         std::exchange(has_failed_, false) || changes.size() > appendable_bytes_;
     const bool is_durable = !needs_image && changes.empty() && writes_in_flight_ == 0;
@@ -71,10 +69,8 @@ void ConsumerGroupHost::persist(StatusCallback done) {
         appendable_bytes_ -= changes.size();
         return world_.offsets.append_group(name_, changes, std::move(on_written));
     }
-    const bool has_records = features.has_large_groups;
-    std::string image =
-        has_records ? group_.image(features.has_assignment_epochs) : group_.legacy_image();
-    appendable_bytes_ = has_records ? image.size() : 0;
+    std::string image = group_.image();
+    appendable_bytes_ = image.size();
     world_.offsets.keep_group(name_, std::move(image), std::move(on_written));
 }
 

@@ -112,8 +112,7 @@ struct StoredConsumerGroup {
 
     // Only a member that is away has its target stored.  The targets of the others are computed
     // again from what they are assigned, so a rebalance writes nothing for them in advance.
-    static void write_member(wire::Writer& writer, const std::string& id, const Consumer& member,
-                             bool with_assignment_epochs) {
+    static void write_member(wire::Writer& writer, const std::string& id, const Consumer& member) {
         static const PartitionIds kNoTarget;
         std::string bytes;
         wire::Writer body(bytes);
@@ -122,7 +121,7 @@ struct StoredConsumerGroup {
              member.is_away ? member.target : kNoTarget, member.assigned, member.revoking);
         if (member.classic) body(*member.classic);
         writer(ConsumerRecord::kMember, id, bytes);
-        if (with_assignment_epochs && member.assignment_epochs.first != member.epoch)
+        if (member.assignment_epochs.first != member.epoch)
             writer(ConsumerRecord::kAssignmentEpochs, id, member.assignment_epochs);
     }
 
@@ -218,32 +217,18 @@ struct StoredConsumerGroup {
     }
 };
 
-std::string ConsumerGroup::image(bool with_assignment_epochs) const {
+std::string ConsumerGroup::image() const {
     std::string bytes;
     wire::Writer writer(bytes);
     writer(kConsumerRecordsImage, ConsumerRecord::kGroup, epoch_, empty_since_ms_, session_ms_);
     for (const SharedSubscription& subscription : assignment_.subscriptions())
         writer(ConsumerRecord::kSubscription, subscription->number, *subscription);
     for (const auto& [name, shape] : topics()) writer(ConsumerRecord::kTopic, name, shape);
-    for (const auto& [id, member] : members_)
-        StoredConsumerGroup::write_member(writer, id, member, with_assignment_epochs);
+    for (const auto& [id, member] : members_) StoredConsumerGroup::write_member(writer, id, member);
     return bytes;
 }
 
-std::string ConsumerGroup::legacy_image() const {
-    std::string bytes;
-    wire::Writer writer(bytes);
-    writer(kLegacyConsumerImage, epoch_, topics(), static_cast<std::uint32_t>(members_.size()));
-    for (const auto& [id, member] : members_) {
-        writer(id);
-        StoredConsumerGroup::common_fields(writer, member);
-        writer(*member.subscription, member.assignor, member.target, member.assigned,
-               member.revoking);
-    }
-    return bytes;
-}
-
-std::string ConsumerGroup::take_changes(bool with_assignment_epochs) {
+std::string ConsumerGroup::take_changes() {
     if (!changes_.group && changes_.members.empty()) return {};
     const Changes changes = std::exchange(changes_, {});
     std::string bytes;
@@ -256,7 +241,7 @@ std::string ConsumerGroup::take_changes(bool with_assignment_epochs) {
             writer(ConsumerRecord::kTopic, name, topic->second);
     for (const std::string& id : changes.members) {
         if (const auto member = members_.find(id); member != members_.end())
-            StoredConsumerGroup::write_member(writer, id, member->second, with_assignment_epochs);
+            StoredConsumerGroup::write_member(writer, id, member->second);
         else
             writer(ConsumerRecord::kMember, id, std::string());
     }

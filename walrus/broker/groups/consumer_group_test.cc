@@ -90,8 +90,6 @@ TEST_F(ConsumerGroupTest, AnOlderEpochCommitsOnlyThePartitionsThatTheMemberHasOw
 
     const auto restored = ConsumerGroup::restore(image + group_.take_changes(), now_ms_);
     EXPECT_EQ(committable(restored.value(), old_epoch), kept);
-    const auto without_epochs = ConsumerGroup::restore(group_.image(false), now_ms_);
-    EXPECT_TRUE(committable(without_epochs.value(), old_epoch).empty());
 }
 
 TEST_F(ConsumerGroupTest, RangesGiveTheSameNumbersOfEachTopic) {

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <deque>
 #include <limits>
 #include <map>
 #include <utility>
@@ -13,7 +12,8 @@
 namespace walrus::broker {
 namespace {
 
-constexpr auto kNewestImageVersion = static_cast<std::int8_t>(GroupImageVersion::kVersion2);
+// Version 1, which is only read, repeats a shared topic list for each member.
+constexpr std::int8_t kNewestImageVersion = 2;
 
 // As stored: the primitive types of Kafka's protocol, big-endian.
 struct StoredProtocol {
@@ -106,19 +106,16 @@ std::optional<MemberImage> member_image(StoredMember& stored,
 
 }  // namespace
 
-std::string encode(const GroupImage& image, GroupImageVersion version) {
+std::string encode(const GroupImage& image) {
     StoredGroup stored{.generation = image.generation,
                        .protocol_type = image.protocol_type,
                        .protocol = image.protocol,
                        .leader = image.leader,
                        .empty_since_ms = static_cast<std::int64_t>(image.empty_since_ms)};
     std::map<const std::string*, std::int32_t> prefix_indexes;
-    std::deque<std::string> joined;  // `stored` points into these.
     const auto stored_protocol = [&](const GroupProtocol& protocol) -> StoredProtocol {
         const std::string* const prefix = protocol.metadata_prefix.get();
         if (prefix == nullptr) return {protocol.name, as_bytes(protocol.metadata)};
-        if (version == GroupImageVersion::kVersion1)
-            return {protocol.name, as_bytes(joined.emplace_back(*prefix + protocol.metadata))};
         const auto [entry, is_new] =
             prefix_indexes.emplace(prefix, static_cast<std::int32_t>(stored.prefixes.size()));
         if (is_new) stored.prefixes.push_back(as_bytes(*prefix));
@@ -137,8 +134,8 @@ std::string encode(const GroupImage& image, GroupImageVersion version) {
             to.protocols.push_back(stored_protocol(protocol));
     }
     std::string out;
-    protocol::kafka::Writer writer(out, static_cast<std::int8_t>(version), false);
-    writer(version, stored);
+    protocol::kafka::Writer writer(out, kNewestImageVersion, false);
+    writer(kNewestImageVersion, stored);
     return out;
 }
 

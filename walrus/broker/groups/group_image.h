@@ -39,11 +39,7 @@ struct GroupImage {
     bool operator==(const GroupImage&) const = default;
 };
 
-// Version 2 stores each shared topic list once, and needs cluster version 3.
-enum class GroupImageVersion : std::int8_t { kVersion1 = 1, kVersion2 = 2 };
-
-std::string encode(const GroupImage& image,
-                   GroupImageVersion version = GroupImageVersion::kVersion1);
+std::string encode(const GroupImage& image);
 // kCorruption: the bytes are none.  kUnsupported: of a newer version.
 Result<GroupImage> decode_group_image(Bytes bytes);
 

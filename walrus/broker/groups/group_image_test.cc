@@ -2,18 +2,10 @@
 
 #include <gtest/gtest.h>
 
+#include "walrus/base/test_hex.h"
+
 namespace walrus::broker {
 namespace {
-
-std::string hex_of_image(std::string_view bytes) {
-    static constexpr char kDigits[] = "0123456789abcdef";
-    std::string hex;
-    for (const char c : bytes) {
-        hex += kDigits[static_cast<unsigned char>(c) >> 4];
-        hex += kDigits[static_cast<unsigned char>(c) & 15];
-    }
-    return hex;
-}
 
 GroupImage sample_image() {
     return {.generation = 7,
@@ -31,24 +23,25 @@ GroupImage sample_image() {
 }
 
 // walrus/spec/offset_store.md
-TEST(GroupImage, HasTheBytesOfTheSpecification) {
-    EXPECT_EQ(hex_of_image(encode(sample_image())),
-              "01"
-              "00000007"
-              "0008636f6e73756d6572"
-              "000572616e6765"
-              "00026d31"
-              "00000001"
-              "00026d31"
-              "000169"
-              "000163"
-              "00022f68"
-              "00002710"
-              "0000ea60"
-              "00000001"
-              "000572616e6765"
-              "00000003737562"
-              "00000003616c6c");
+TEST(GroupImage, Version1IsReadAsTheSpecificationSays) {
+    const std::string bytes = from_hex(
+        "01"
+        "00000007"
+        "0008636f6e73756d6572"
+        "000572616e6765"
+        "00026d31"
+        "00000001"
+        "00026d31"
+        "000169"
+        "000163"
+        "00022f68"
+        "00002710"
+        "0000ea60"
+        "00000001"
+        "000572616e6765"
+        "00000003737562"
+        "00000003616c6c");
+    EXPECT_EQ(decode_group_image(as_bytes(bytes)).value(), sample_image());
 }
 
 TEST(GroupImage, WhatIsWrittenIsRead) {

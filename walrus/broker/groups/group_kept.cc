@@ -101,13 +101,10 @@ void Group::keep_room_for_generations() {
 // `done` is not called if the group has been destroyed or the coordinator has changed.
 void Group::write(const std::optional<GroupImage>& image, StatusCallback done) {
     if (epoch_ != world_.epoch) return;
-    const GroupImageVersion version = world_.offsets.features().has_large_groups
-                                          ? GroupImageVersion::kVersion2
-                                          : GroupImageVersion::kVersion1;
     ++writes_in_flight_;
     update_idle();
     world_.offsets.keep_group(
-        name_, image ? encode(*image, version) : "",
+        name_, image ? encode(*image) : "",
         [this, alive = std::weak_ptr<int>(alive_), done = std::move(done)](const Status& status) {
             if (alive.expired() || epoch_ != world_.epoch) return;
             --writes_in_flight_;
@@ -122,7 +119,7 @@ void Group::update_idle() {
 }
 
 std::uint64_t Group::record_empty_since_ms() {
-    if (empty_since_ms_ == 0 && has_a_past() && world_.offsets.features().has_large_groups) {
+    if (empty_since_ms_ == 0 && has_a_past()) {
         empty_since_ms_ = world_.loop.wall_ms();
         if (world_.offsets.has_offsets(name_)) keep();
     }

@@ -40,12 +40,8 @@ void GroupOperations::run(const std::string& group, const GroupOperation& operat
         return done(Error{
             Errc::kBusy,
             fmt::format("cannot change group '{}': an earlier change has not finished", group)});
-    // An earlier release would ignore a stored operation, and let consumers use the group.  A later
-    // coordinator would then overwrite their offsets.
-    const bool is_stored =
-        !is_atomic && core_.state().cluster_version() >= cluster::kClusterVersion7;
     GroupSteps steps = planner_(group, operation);
-    if (is_stored)
+    if (!is_atomic)
         steps.emplace_front(
             [this, group, bytes = encode_group_operation(operation)](StatusCallback next) {
                 stored_.keep(group, bytes, std::move(next));
@@ -53,7 +49,7 @@ void GroupOperations::run(const std::string& group, const GroupOperation& operat
     start({.group = group,
            .kind = operation.kind,
            .steps = std::move(steps),
-           .is_stored = is_stored,
+           .is_stored = !is_atomic,
            .waiting = {std::move(done)}});
 }
 

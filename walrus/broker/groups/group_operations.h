@@ -45,8 +45,7 @@ public:
     GroupOperations(MainCore& core, Planner planner);
 
     // Runs an operation.  `is_atomic` says that its steps change the metadata with at most one
-    // command, so it need not be stored.  Below cluster version 7, no operation is stored, and an
-    // error can leave it incomplete.  Otherwise it takes effect completely or not at all.
+    // command, so it need not be stored.  The operation takes effect completely or not at all.
     // kBusy: the group has another operation.
     void run(const std::string& group, const GroupOperation& operation, bool is_atomic,
              StatusCallback done);

@@ -14,10 +14,7 @@ class GroupOperationsTest : public TransactionalWorld {
 protected:
     using Done = ShareCoordinator::Done;
 
-    explicit GroupOperationsTest(bool holds_version = false)
-        : TransactionalWorld({}, holds_version) {
-        make("a");
-    }
+    GroupOperationsTest() { make("a"); }
 
     OffsetStore& store() { return world_[world_.controller()].offsets(); }
     const cluster::ClusterState& state() { return world_.member(world_.controller()).state(); }
@@ -194,21 +191,6 @@ TEST_F(GroupOperationsTest, AnOperationThatWasOnlyPartlyStoredChangesNothing) {
     ASSERT_TRUE(world_.run_until([&] { return has_stored_operation(); }));
     fail_over();
     EXPECT_EQ(consumer_group(), "members offsets");
-}
-
-class HeldGroupOperationsTest : public GroupOperationsTest {
-protected:
-    HeldGroupOperationsTest() : GroupOperationsTest(true) {}
-};
-
-TEST_F(HeldGroupOperationsTest, NoOperationIsStoredBelowClusterVersion7) {
-    create_consumer_group();
-    store().forget_group("g", [](const Status& status) { EXPECT_TRUE(status); });
-    EXPECT_TRUE(world_.run_until([&] {
-        EXPECT_FALSE(has_stored_operation());
-        return !store().has_running_operation("g");
-    }));
-    EXPECT_EQ(consumer_group(), "");
 }
 
 // With such a long group id, 40 partitions need two commands.

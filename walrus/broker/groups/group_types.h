@@ -41,7 +41,7 @@ struct GroupOptions {
     std::uint64_t offsets_retention_check_interval_ms = 0;
 };
 
-// The limit of one group's persisted metadata, from cluster version 3.
+// The limit of one group's persisted metadata.
 inline constexpr std::size_t kMaxGroupMetadataBytes = 32 << 20;
 
 enum class GroupLimit : std::uint8_t {

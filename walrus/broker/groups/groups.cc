@@ -181,8 +181,7 @@ void GroupCoordinator::join(JoinRequest request, JoinCallback done, const TopicV
     if (error == ErrorCode::kNone) error = check(request);
     if (error == ErrorCode::kNone) downgrade_if_classic(request.group);
     if (error == ErrorCode::kNone && !close_consumer_group(request.group)) {
-        if (offsets_.features().has_mixed_groups && view.shape)
-            return join_mixed_group(request, view, std::move(done));
+        if (view.shape) return join_mixed_group(request, view, std::move(done));
         error = ErrorCode::kInconsistentGroupProtocol;
     }
     if (error != ErrorCode::kNone) return done({.error = error, .member_id = request.member_id});

@@ -45,10 +45,6 @@ Status persist_status(const std::string& group, const Result<cluster::CommandRes
     return command_error(fmt::format("cannot persist consumer group '{}'", group), result->outcome);
 }
 
-bool stores_chunks(const MainCore& core) {
-    return core.state().cluster_version() >= cluster::kClusterVersion3;
-}
-
 }  // namespace
 
 std::optional<KeptGroups::ChunkRange> KeptGroups::decode_range(std::string_view text) {
@@ -81,14 +77,12 @@ void KeptGroups::keep(std::string_view group, std::string image, StatusCallback 
             Errc::kInvalidArgument,
             fmt::format("cannot persist consumer group: the group id is {} bytes, the limit is {}",
                         group.size(), cluster::kMaxNameBytes)});
-    const std::size_t limit =
-        stores_chunks(core_) ? kMaxGroupMetadataBytes : cluster::kMaxNoteBytes;
-    if (image.size() > limit)
+    if (image.size() > kMaxGroupMetadataBytes)
         return done(Error{
             Errc::kTooLarge,
             fmt::format(
                 "cannot persist consumer group '{}': member metadata is {} bytes, the limit is {}",
-                group, image.size(), limit)});
+                group, image.size(), kMaxGroupMetadataBytes)});
     enqueue(group, {.replaces = true, .bytes = std::move(image), .done = {std::move(done)}});
 }
 
@@ -125,7 +119,7 @@ void KeptGroups::start(const std::string& group) {
         write.bytes.insert(0, entry.text);
         write.replaces = true;
     }
-    writes.is_inline = write.bytes.size() <= kMaxInlineImageBytes || !stores_chunks(core_);
+    writes.is_inline = write.bytes.size() <= kMaxInlineImageBytes;
     const std::uint64_t unused = unused_chunk_number(core_.state().data(), chunk_prefix(group));
     writes.chunks = {unused, unused};
     send(group);

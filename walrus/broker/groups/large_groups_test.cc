@@ -113,18 +113,6 @@ TEST_P(LargeConsumerGroupTest, SilentMembersAreRemovedWithoutAnyRequest) {
     EXPECT_EQ(groups->consumer_group("g")->empty_since_ms(), loop.wall_ms());
 }
 
-TEST_P(LargeConsumerGroupTest, BelowClusterVersion3TheEarlierFormatIsWritten) {
-    store->supported = {};
-    beat("1");
-    beat("2");
-    EXPECT_EQ(store->kept_group("g").front(), 64);
-    restart();
-    store->supported = {.has_large_groups = true};
-    for (int round = 0; round < 3; ++round) beat_all();
-    EXPECT_EQ(store->kept_group("g").front(), 65);
-    EXPECT_EQ(clients_["2"].owned.size(), kManyTopics * 3 / 2);
-}
-
 INSTANTIATE_TEST_SUITE_P(Subscriptions, LargeConsumerGroupTest, ::testing::Bool());
 
 TEST(TargetAssignment, ManyPartitionsAreAssignedInSlices) {
@@ -208,11 +196,13 @@ TEST(ConsumerGroupImage, TheBytesAreThoseOfTheFormat) {
               "010100000000000000" +
                   subscription + "020100000074" + topic_id + "01000000" + "03010000006d4f000000" +
                   member + "0100000000000000" + "0000000000000000" + partitions + "00000000");
-    EXPECT_EQ(to_hex(group.legacy_image()),
-              "4002000000010000000100000074" + topic_id + "0100000001000000010000006d" + member +
-                  subscription + "00000000" + partitions + partitions + "00000000");
+    const std::string earlier_format =
+        from_hex("4002000000010000000100000074" + topic_id + "0100000001000000010000006d" + member +
+                 subscription + "00000000" + partitions + partitions + "00000000");
+    EXPECT_EQ(ConsumerGroup::restore(earlier_format, 0).value().members().at("m").assigned,
+              group.members().at("m").assigned);
     group.heartbeat({.who = {"g", 2, "m"}, .assignor = "range"}, view, 0);
-    EXPECT_EQ(to_hex(group.image()), to_hex(group.image(false)) + "04010000006d0200000000000000");
+    EXPECT_TRUE(to_hex(group.image()).ends_with("04010000006d0200000000000000"));
 }
 
 // --- classic groups ---
@@ -248,18 +238,16 @@ TEST(LargeClassicGroup, MembersShareTheirTopicListAndSurviveARestart) {
     EXPECT_EQ(fixture.sync(*joined[7])->assignment, "part");
 }
 
-TEST(LargeClassicGroup, Version2StoresAPrefixOnceAndVersion1RepeatsIt) {
+TEST(LargeClassicGroup, APrefixIsStoredOnce) {
     const auto prefix = std::make_shared<const std::string>("P");
     const GroupImage image{1, "c", "r", "m", {{"m", {}, "", "", 2, 3, {{"r", "x", prefix}}}}, 4};
-    EXPECT_EQ(to_hex(encode(image, GroupImageVersion::kVersion2)),
+    EXPECT_EQ(to_hex(encode(image)),
               "020000000100016300017200016d"  // Version, generation, type, protocol and leader.
               "0000000100016dffff000000000000000200000003"  // One member.
               "00000001000172000000017800000000"  // Its protocol, with metadata and prefix 0.
               "00000000"                          // Its assignment.
               "000000010000000150"                // The prefixes.
               "0000000000000004");                // Empty since.
-    const GroupImage old = decode_group_image(as_bytes(encode(image))).value();
-    EXPECT_EQ(old.members.at(0).protocols.at(0).metadata, "Px");
 }
 
 TEST(ManyGroups, AControllerChangeFreesThemInSlicesAndNoneWritesAfterwards) {

@@ -38,10 +38,9 @@ OffsetExpiry::~OffsetExpiry() {
 }
 
 std::optional<std::uint64_t> OffsetExpiry::retention_ms() const {
-    const OffsetStoreFeatures features = world_.offsets.features();
-    if (!features.can_expire) return std::nullopt;
     if (world_.options.offsets_retention_ms != 0) return world_.options.offsets_retention_ms;
-    return features.expires_by_default ? std::optional(kDefaultOffsetsRetentionMs) : std::nullopt;
+    return world_.offsets.expires_by_default() ? std::optional(kDefaultOffsetsRetentionMs)
+                                               : std::nullopt;
 }
 
 void OffsetExpiry::schedule(std::uint64_t delay_ms) {

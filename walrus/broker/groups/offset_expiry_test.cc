@@ -13,7 +13,7 @@ constexpr std::uint64_t kTestCheckMs = 200;
 
 class OffsetExpiryTest : public TransactionalWorld {
 protected:
-    explicit OffsetExpiryTest(bool holds_version = false) : TransactionalWorld({}, holds_version) {
+    OffsetExpiryTest() {
         make("a");
         make("b");
         coordinate(kTestRetentionMs);
@@ -173,18 +173,6 @@ TEST_P(GroupExpiryTest, AGroupWhoseMembersVanishedDuringAFailoverExpiresToo) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Protocols, GroupExpiryTest, ::testing::Bool());
-
-class HeldVersionExpiryTest : public OffsetExpiryTest {
-protected:
-    HeldVersionExpiryTest() : OffsetExpiryTest(true) {}
-};
-
-TEST_F(HeldVersionExpiryTest, NothingExpiresBelowClusterVersion3) {
-    commit("a", 500);
-    world_.run_for(kTestRetentionMs + 1'000);
-    EXPECT_TRUE(has("a"));
-    EXPECT_FALSE(groups_->stats().offsets_retention_ms);
-}
 
 }  // namespace
 }  // namespace walrus::broker

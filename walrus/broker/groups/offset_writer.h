@@ -1,4 +1,4 @@
-// OffsetWriter: commits and deletes the offsets of consumer groups, from cluster version 3.
+// OffsetWriter: commits and deletes the offsets of consumer groups.
 //
 // One ChangeOffsets command is in flight at a time.  The changes that arrive meanwhile share the
 // next command.  The changes of one group keep their order, and groups take turns.  Each command

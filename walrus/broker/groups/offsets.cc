@@ -7,7 +7,6 @@
 #include <tuple>
 #include <utility>
 
-#include "walrus/base/log.h"
 #include "walrus/broker/groups/group_types.h"
 #include "walrus/broker/notes.h"
 #include "walrus/broker/outcomes.h"
@@ -22,7 +21,8 @@ using cluster::Outcome;
 namespace {
 
 constexpr std::uint64_t kLoadRetryMs = 50;
-constexpr int kTries = 5;
+// A cluster that a release below this version has created keeps its offsets by default.
+constexpr cluster::ClusterVersion kFirstOriginWithExpiry = cluster::kClusterVersion3;
 constexpr std::size_t kOffsetsPerPage = 1'024;
 // Of the clients' metadata in one command; the metadata log takes a few MiB.
 constexpr std::size_t kMaxCommandBytes = 256 << 10;
@@ -39,14 +39,8 @@ CommittedOffset committed_of(const cluster::Cursor& cursor) {
             .expire_time_ms = cursor.expire_time_ms};
 }
 
-Error taken(std::string_view group) {
-    if (is_shared(group))
-        return {Errc::kFenced, "cannot move the shared cursor: another broker now owns it"};
-    return {
-        Errc::kFenced,
-        fmt::format(
-            "cannot commit offsets of consumer group '{}': another broker is now its coordinator",
-            group)};
+Error cursor_was_taken() {
+    return {Errc::kFenced, "cannot move the shared cursor: another broker now owns it"};
 }
 
 }  // namespace
@@ -58,8 +52,6 @@ struct ClusterOffsets::Job {
     StatusCallback done;
     std::size_t parts_left = 1;  // And who makes the parts.
     Status status = {};
-    // The coordinator's term.  A deposed coordinator must not overwrite its successor's offsets.
-    std::uint64_t term = 0;
 
     void end_part(Status ended = {}) {
         if (status && !ended) status = std::move(ended);
@@ -97,7 +89,6 @@ void ClusterOffsets::commit(std::string_view group, std::vector<OffsetCommit> of
             loaded ? commit(group, offsets, done) : done(loaded);
         });
     const auto job = std::make_shared<Job>(Job{std::string(group), std::move(done)});
-    if (!is_shared(group)) job->term = core_.cluster_member->controller_term();
     std::set<PendingOffsets::Key> superseded;
     std::vector<cluster::CursorCommit> superseding;
     cluster::GroupOffsetChanges changes{.group = job->group};
@@ -113,7 +104,7 @@ void ClusterOffsets::commit(std::string_view group, std::vector<OffsetCommit> of
             continue;
         }
         const bool fits = committed.metadata.size() <= cluster::kMaxCommitMetadataBytes;
-        if (topic != nullptr && fits && uses_writer(group)) {
+        if (topic != nullptr && fits && !is_shared(group)) {
             changes.commits.push_back(
                 {topic->id, committed.offset, note_of(committed), committed.expire_time_ms});
             continue;
@@ -128,7 +119,7 @@ void ClusterOffsets::commit(std::string_view group, std::vector<OffsetCommit> of
                                             name, partition, committed.metadata.size(),
                                             cluster::kMaxCommitMetadataBytes)});
         else
-            start({job, topic->id, std::move(committed)});
+            waiting_.push_back({job, topic->id, std::move(committed)});
     }
     ++job->parts_left;
     writer_.submit(std::move(changes), [job](Status status) { job->end_part(std::move(status)); });
@@ -141,68 +132,6 @@ void ClusterOffsets::commit(std::string_view group, std::vector<OffsetCommit> of
     job->end_part();
 }
 
-bool ClusterOffsets::uses_writer(std::string_view group) const {
-    return !is_shared(group) && core_.state().cluster_version() >= cluster::kClusterVersion3;
-}
-
-// Who owns the cursor moves it, together with others; everybody else takes it.
-void ClusterOffsets::start(Part part) {
-    const cluster::Topic* topic = core_.topic(part.topic);
-    if (topic == nullptr)
-        return part.job->end_part(
-            Error{Errc::kNotFound, "cannot commit an offset: the topic was deleted"});
-    const auto taking = taking_.find({part.topic, part.job->group});
-    if (taking != taking_.end()) return taking->second.push_back(std::move(part));
-    const auto found = topic->cursors.find(part.job->group);
-    const cluster::Cursor* cursor = found == topic->cursors.end() ? nullptr : &found->second;
-    const bool is_ours = cursor != nullptr && cursor->owner == core_.member->self();
-    if (is_ours) return waiting_.push_back(std::move(part));
-    if (is_shared(part.job->group)) return part.job->end_part(taken(""));
-    take_over(std::move(part), cursor);
-}
-
-void ClusterOffsets::take_over(Part part, const cluster::Cursor* found) {
-    cluster::AcquireCursor command{.topic = part.topic,
-                                   .consumer = part.job->group,
-                                   .owner = core_.member->self(),
-                                   .expect_generation = found == nullptr ? 0 : found->generation,
-                                   .reset_to = part.committed.offset,
-                                   .anywhere = true,
-                                   .note = note_of(part.committed)};
-    taking_[{part.topic, part.job->group}] = {};
-    const std::uint64_t term = part.job->term;
-    core_.cluster_member->propose_in_term(
-        term, std::move(command),
-        [this, part = std::move(part)](const Result<cluster::CommandResult>& result) mutable {
-            on_taken_over(std::move(part), result);
-        });
-}
-
-// What waits behind it goes on before anybody is answered, who may commit more.
-void ClusterOffsets::on_taken_over(Part part, const Result<cluster::CommandResult>& result) {
-    auto behind = taking_.extract({part.topic, part.job->group});
-    const std::shared_ptr<Job> job = part.job;
-    // Another node was faster.
-    const bool again = result && result->outcome == Outcome::kStaleVersion &&
-                       ++part.tries < kTries && core_.member != nullptr;
-    if (again) start(std::move(part));
-    if (!behind.empty())
-        for (Part& next : behind.mapped()) start(std::move(next));
-    flush();
-    if (again) return;
-    if (!result) return job->end_part(result.error());
-    if (result->applied()) return job->end_part();
-    if (result->outcome == Outcome::kLimit && log_limiter_.is_due("groups", core_.loop.now_ms()))
-        log(LogLevel::kWarn,
-            fmt::format("cannot commit an offset of consumer group '{:.200}': {} groups have an "
-                        "offset in the partition, which is the limit below cluster version 3; "
-                        "delete unused groups, or complete the rolling upgrade",
-                        job->group, cluster::kMaxCursorsPerTopic));
-    const bool was_taken = result->outcome == Outcome::kStaleVersion;
-    job->end_part(was_taken ? taken(job->group)
-                            : command_error("cannot commit an offset", result->outcome));
-}
-
 void ClusterOffsets::flush() {
     if (flushing_ || waiting_.empty() || core_.member == nullptr) return;
     cluster::CommitCursors command;
@@ -210,7 +139,6 @@ void ClusterOffsets::flush() {
     std::size_t bytes = 0;
     while (!waiting_.empty() && parts.size() < cluster::kMaxCommitsPerCommand &&
            bytes < kMaxCommandBytes) {
-        if (!parts.empty() && waiting_.front().job->term != parts.front().job->term) break;
         Part part = std::move(waiting_.front());
         waiting_.pop_front();
         const cluster::Topic* topic = core_.topic(part.topic);
@@ -219,7 +147,7 @@ void ClusterOffsets::flush() {
             cursors == nullptr ? decltype(cursors->end()){} : cursors->find(part.job->group);
         if (cursors == nullptr || found == cursors->end() ||
             found->second.owner != core_.member->self()) {
-            part.job->end_part(taken(part.job->group));
+            part.job->end_part(cursor_was_taken());
             continue;
         }
         bytes += part.committed.metadata.size();
@@ -227,15 +155,13 @@ void ClusterOffsets::flush() {
                                    .consumer = part.job->group,
                                    .generation = found->second.generation,
                                    .offset = part.committed.offset,
-                                   .anywhere = !is_shared(part.job->group),
                                    .note = note_of(part.committed)});
         parts.push_back(std::move(part));
     }
     if (parts.empty()) return;
     flushing_ = true;
-    const std::uint64_t term = parts.front().job->term;
-    core_.cluster_member->propose_in_term(
-        term, std::move(command),
+    core_.member->propose(
+        std::move(command),
         [this, parts = std::move(parts)](const Result<cluster::CommandResult>& result) mutable {
             flushing_ = false;
             on_flushed(std::move(parts), result);
@@ -257,7 +183,7 @@ void ClusterOffsets::on_flushed(std::vector<Part> parts,
             continue;
         }
         if (outcome == Outcome::kStaleEpoch || outcome == Outcome::kStaleVersion)
-            part.job->end_part(taken(part.job->group));
+            part.job->end_part(cursor_was_taken());
         else
             part.job->end_part(command_error("cannot commit an offset", outcome));
     }
@@ -274,15 +200,15 @@ void ClusterOffsets::acquire(std::string_view group, std::string_view topic, std
         if (cursor->second.owner == command.owner) return done({});
         command.expect_generation = cursor->second.generation;
     }
-    core_.member->propose(std::move(command), [group = std::string(group), done = std::move(done)](
-                                                  const Result<cluster::CommandResult>& result) {
-        // Not known is as good as not: nothing was given out, and asking again is harmless.
-        if (!result) return done(Error{Errc::kBusy, result.error().message});
-        if (result->applied()) return done({});
-        const bool was_taken = result->outcome == Outcome::kStaleVersion;
-        done(was_taken ? taken(group)
-                       : command_error("cannot acquire the shared cursor", result->outcome));
-    });
+    core_.member->propose(
+        std::move(command), [done = std::move(done)](const Result<cluster::CommandResult>& result) {
+            // Not known is as good as not: nothing was given out, and asking again is harmless.
+            if (!result) return done(Error{Errc::kBusy, result.error().message});
+            if (result->applied()) return done({});
+            const bool was_taken = result->outcome == Outcome::kStaleVersion;
+            done(was_taken ? cursor_was_taken()
+                           : command_error("cannot acquire the shared cursor", result->outcome));
+        });
 }
 
 bool ClusterOffsets::deletes_atomically(std::string_view group, std::size_t count) const {
@@ -306,7 +232,6 @@ void ClusterOffsets::forget_offsets(std::string_view group, std::vector<TopicPar
             partitions.push_back(topic->id);
     // The group may have members, whose commits need not wait for a single command.
     if (deletes_atomically(group, partitions.size())) {
-        if (!uses_writer(group)) return delete_cursors(name, partitions, std::move(done));
         // A member gets its assignment only after the group is persisted, which voids the command.
         return writer_.submit({.group = name,
                                .observed_index = core_.state().applied_index(),
@@ -343,7 +268,7 @@ void ClusterOffsets::expire_offsets(std::string_view group,
                                     const std::vector<TopicPartition>& places,
                                     std::function<void(const Result<std::size_t>&)> done) {
     if (core_.member == nullptr) return done(broker_closed());
-    if (!uses_writer(group) || transactions_.is_loading() || operations_.is_running(group))
+    if (is_shared(group) || transactions_.is_loading() || operations_.is_running(group))
         return done(Error{Errc::kBusy, "cannot expire offsets: the coordinator is not ready"});
     cluster::GroupOffsetChanges changes{.group = std::string(group),
                                         .observed_index = core_.state().applied_index(),
@@ -379,29 +304,8 @@ void ClusterOffsets::delete_cursors(const std::string& group,
                                     const std::vector<cluster::TopicId>& topics,
                                     StatusCallback done) {
     // The index removes its last partition fastest, so the order is descending.
-    if (uses_writer(group))
-        return writer_.submit({.group = group, .deletions = {topics.rbegin(), topics.rend()}},
-                              std::move(done));
-    const auto job = std::make_shared<Job>(Job{group, std::move(done)});
-    std::vector<cluster::DeleteCursor> commands;  // Each may change what is looked at here.
-    for (const cluster::TopicId id : topics) {
-        const cluster::Topic* topic = core_.topic(id);
-        if (topic == nullptr) continue;
-        const auto cursor = topic->cursors.find(group);
-        if (cursor != topic->cursors.end())
-            commands.push_back({id, group, cursor->second.generation});
-    }
-    job->parts_left += commands.size();
-    for (cluster::DeleteCursor& command : commands)
-        core_.member->propose(
-            std::move(command), [job](const Result<cluster::CommandResult>& result) {
-                if (!result) return job->end_part(result.error());
-                const bool gone = result->applied() || result->outcome == Outcome::kNotFound;
-                job->end_part(
-                    gone ? Status()
-                         : command_error("cannot delete a committed offset", result->outcome));
-            });
-    job->end_part();
+    writer_.submit({.group = group, .deletions = {topics.rbegin(), topics.rend()}},
+                   std::move(done));
 }
 
 // --- looking ---
@@ -483,15 +387,9 @@ std::optional<std::string> ClusterOffsets::group_after(std::string_view after) c
     return first;
 }
 
-OffsetStoreFeatures ClusterOffsets::features() const {
-    if (core_.member == nullptr || core_.state().cluster_version() < cluster::kClusterVersion3)
-        return {};
-    return {.has_large_groups = true,
-            .has_mixed_groups = core_.state().cluster_version() >= cluster::kClusterVersion4,
-            .has_assignment_epochs = core_.state().cluster_version() >= cluster::kClusterVersion5,
-            .can_expire = true,
-            .expires_by_default =
-                cluster::cluster_origin(core_.state().data()) >= cluster::kClusterVersion3};
+bool ClusterOffsets::expires_by_default() const {
+    return core_.member != nullptr &&
+           cluster::cluster_origin(core_.state().data()) >= kFirstOriginWithExpiry;
 }
 
 bool ClusterOffsets::has_pending_offsets(std::string_view group) const {
@@ -541,8 +439,6 @@ void ClusterOffsets::close() {
     kept_.close();
     writer_.fail_queued(broker_closed());
     for (Part& part : std::exchange(waiting_, {})) part.job->end_part(broker_closed());
-    for (auto& [cursor, behind] : std::exchange(taking_, {}))
-        for (Part& part : behind) part.job->end_part(broker_closed());
 }
 
 }  // namespace walrus::broker

@@ -1,18 +1,14 @@
 // ClusterOffsets: what groups have read, as cursors of the metadata log; the group's name is the
 // cursor's consumer.
 //
-// From cluster version 3, the OffsetWriter changes the offsets of consumer groups.  The rest of
-// this comment describes the shared cursor, and consumer groups below that version.
-//
-// A cursor belongs to one incarnation of one node.  A group's commit takes it, whoever had it, and
-// may be of any offset, as its client sent it; the shared cursor (group "") is taken by acquire()
-// alone and a commit fails when it is another's, so that a record is never given out twice. Commits
-// that come while one is being agreed on share the next one.
+// The OffsetWriter changes the offsets of consumer groups.  The shared cursor (group "") belongs to
+// one run of one broker, which takes it with acquire().  A commit of another broker fails, so that
+// a record is never delivered twice.  Commits that arrive while one is in flight share the next
+// command.
 #pragma once
 
 #include <cstdint>
 #include <deque>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -25,7 +21,6 @@
 #include "walrus/broker/groups/group_operations.h"
 #include "walrus/broker/groups/kept_groups.h"
 #include "walrus/broker/groups/offset_writer.h"
-#include "walrus/net/seldom.h"
 
 namespace walrus::broker {
 
@@ -57,7 +52,7 @@ public:
                         StatusCallback done) override;
     void expire_offsets(std::string_view group, const std::vector<TopicPartition>& places,
                         std::function<void(const Result<std::size_t>&)> done) override;
-    OffsetStoreFeatures features() const override;
+    bool expires_by_default() const override;
     void acquire(std::string_view group, std::string_view topic, std::int32_t partition,
                  StatusCallback done) override;
     void keep_group(std::string_view group, std::string image, StatusCallback done) override {
@@ -84,16 +79,10 @@ private:
         std::shared_ptr<Job> job;
         cluster::TopicId topic = 0;
         CommittedOffset committed = {};
-        int tries = 0;
     };
 
-    // Returns true if the OffsetWriter changes the offsets of this group.
-    bool uses_writer(std::string_view group) const;
     // Returns the partitions that the index lists for the group.  Some may have been deleted.
     const std::vector<cluster::TopicId>& partitions_of(std::string_view group) const;
-    void start(Part part);
-    void take_over(Part part, const cluster::Cursor* found);
-    void on_taken_over(Part part, const Result<cluster::CommandResult>& result);
     void flush();
     void on_flushed(std::vector<Part> parts, const Result<cluster::CommandResult>& result);
     void load();
@@ -113,10 +102,7 @@ private:
     KeptGroups kept_;
     OffsetWriter writer_;
     GroupOperations operations_;
-    net::Seldom log_limiter_;
-    std::deque<Part> waiting_;  // To be agreed on.
-    // Cursors that are being taken, and what is to be committed to them behind that, in its order.
-    std::map<std::pair<cluster::TopicId, std::string>, std::deque<Part>> taking_;
+    std::deque<Part> waiting_;  // Commits of the shared cursor.
     bool flushing_ = false;
     std::uint64_t reign_ = 0;  // Counts changes of the controller.
     bool loaded_ = false;      // Everything that was committed before this reign is known.

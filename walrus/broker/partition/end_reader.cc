@@ -166,7 +166,7 @@ void EndReader::ask(const std::shared_ptr<Query>& query, const cluster::LeaderId
         query->finish();
     };
     // An older release can report an end before its last acknowledged record.
-    if (leader.node != core_.self() && core_.state().cluster_version() < cluster::kClusterVersion9)
+    if (leader.node != core_.self() && !core_.state().has(cluster::Feature::kPartitionEnds))
         return on_end(false);
     const PartitionEndsCall call{leader.boot, std::move(segments)};
     core_.member->call(leader.node, encode_call(call), core_.options.call_timeout_ms,

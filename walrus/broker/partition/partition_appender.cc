@@ -104,8 +104,7 @@ void PartitionAppender::append_kept(Bytes batch, const KeepBytes& keep, AppendOp
     if (status && append_now(*found, *checked, done)) return;
     cluster::Batch stored{.records = checked->records, .producer = checked->producer};
     if (defect_on(Defect::kDuplicateOnRetry)) stored.producer = {};
-    stored.restarts_sequence = options.adds_partition && stored.producer.is_transactional() &&
-                               core_.has_transaction_version_2();
+    stored.restarts_sequence = options.adds_partition && stored.producer.is_transactional();
     const bool is_changed = !checked->is_head_right;
     if (const auto owner = is_changed ? nullptr : keep(batch); owner != nullptr) {
         stored.data = Payload(owner, as_text(batch), crc_of(*checked));

@@ -376,9 +376,6 @@ void PartitionReader::fetch_as_follower(const std::weak_ptr<const void>& reader,
     if (found == nullptr) return answer_fetch(partition_.usable().error(), done);
     if (!can_serve_as_follower(core_, *found, from))
         return answer_fetch(not_leader(partition_.place().name), done);
-    if (core_.state().cluster_version() < cluster::kClusterVersion5)
-        return read_as_follower(reader, from, max_bytes, options.is_read_committed,
-                                std::move(done));
 
     if (core_.read_leases == nullptr) core_.read_leases = std::make_shared<ReadLeases>(core_);
     const ReadLeases::State lease = core_.read_leases->check(found->id, options.since_ms);

@@ -140,7 +140,7 @@ void ClusterPartitionView::expire_records(Offset offset, std::uint64_t config_ve
     if (found == nullptr) return done(no_topic(place_.name));
     if (found->version != config_version || !cluster::may_clean_up(core_.state().data(), *found))
         return done(Error{Errc::kBusy, "the topic's config is changing"});
-    trim(offset, cluster::cleanup_condition(core_.state(), *found), std::move(done));
+    trim(offset, found->version, std::move(done));
 }
 
 void ClusterPartitionView::trim(Offset offset, cluster::Index config_version, StatusCallback done) {

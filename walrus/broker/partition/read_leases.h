@@ -18,7 +18,7 @@
 
 namespace walrus::broker {
 
-// One per shard, used on its event loop from cluster version 5 on.  `core` owns it.
+// One per shard, used on its event loop.  `core` owns it.
 class ReadLeases : public std::enable_shared_from_this<ReadLeases> {
 public:
     static constexpr std::uint64_t kLeaseMs = 1'000;

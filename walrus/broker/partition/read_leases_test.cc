@@ -46,11 +46,6 @@ TEST_F(ReadLeasesTest, ARestartedFollowerServesAllOfAnIdlePartition) {
     expect_all_records_after_a_crash();
 }
 
-TEST_F(ReadLeasesTest, ARestartedFollowerServesAllRecordsAtAnOlderClusterVersion) {
-    world_.holds_cluster_version = true;
-    expect_all_records_after_a_crash();
-}
-
 TEST_F(ReadLeasesTest, AHealthyFollowerNeverLosesItsLease) {
     create();
     world_.network().set_delay_ms(20);

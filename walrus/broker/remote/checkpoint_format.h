@@ -13,7 +13,7 @@
 
 namespace walrus::broker {
 
-// Checkpoints have format 1 up to cluster version 7, format 2 at version 8, and format 3 after it.
+// Checkpoints have format 2 at cluster version 8, and format 3 after it.  Format 1 is only read.
 inline constexpr std::uint8_t kCheckpointFormat2 = 2;
 inline constexpr std::uint8_t kCheckpointFormat3 = 3;
 

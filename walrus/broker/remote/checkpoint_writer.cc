@@ -137,15 +137,13 @@ void CheckpointWriter::start() {
         [this] {
             std::vector<cluster::Note> notes{
                 {kCheckpointProgressNote, "collecting the end offsets"}};
-            if (core_.state().cluster_version() >= cluster::kClusterVersion8) {
-                manifest_.version = core_.state().cluster_version() >= cluster::kClusterVersion9
-                                        ? kCheckpointFormat3
-                                        : kCheckpointFormat2;
-                // A delayed command of a former controller must not replace a later pin.
-                cluster::Note pin = cluster::pin_note(core_.member->self());
-                pin.expect_version = core_.state().note(pin.name).version;
-                if (!mutant_on(Mutant::kCheckpointPinsNothing)) notes.push_back(std::move(pin));
-            }
+            manifest_.version = core_.state().has(cluster::Feature::kExtentChecksums)
+                                    ? kCheckpointFormat3
+                                    : kCheckpointFormat2;
+            // A delayed command of a former controller must not replace a later pin.
+            cluster::Note pin = cluster::pin_note(core_.member->self());
+            pin.expect_version = core_.state().note(pin.name).version;
+            if (!mutant_on(Mutant::kCheckpointPinsNothing)) notes.push_back(std::move(pin));
             set_notes(std::move(notes), [this](cluster::Index index) {
                 manifest_.id = cluster::make_object_id(parts_.claim.generation, index);
                 manifest_.wall_ms = core_.loop.wall_ms();
@@ -177,9 +175,8 @@ void CheckpointWriter::cut() {
                 begin_round();
             });
     };
-    cut_ = std::make_shared<ClusterCut>(
-        core_, parts_.transactions, parts_.must_finish && manifest_.version >= kCheckpointFormat2,
-        scope_.guard(on_cut));
+    cut_ = std::make_shared<ClusterCut>(core_, parts_.transactions, parts_.must_finish,
+                                        scope_.guard(on_cut));
     cut_->start();
 }
 
@@ -258,8 +255,7 @@ Result<bool> CheckpointWriter::add_partition(CutEntry& entry, PendingTopic& whol
     if (partition.start > entry.log_start && allows_uploads(core_.configs, topic->config) &&
         !mutant_on(Mutant::kCheckpointPinsNothing)) {
         // Where no attempt can keep a pin, only the records that a group still needs count.
-        const bool can_pin = manifest_.version >= kCheckpointFormat2 &&
-                             !core_.cluster_member->health().conditions().disks.is_any_low();
+        const bool can_pin = !core_.cluster_member->health().conditions().disks.is_any_low();
         if (can_pin || has_lost_unread_records(partition, entry.log_start))
             partition.incomplete_reason = kUnpinnedReason;
     }
@@ -274,8 +270,7 @@ Result<bool> CheckpointWriter::add_partition(CutEntry& entry, PendingTopic& whol
         return Error{Errc::kBusy,
                      fmt::format("partition {} was compacted before its upload", topic->name)};
     // The next attempt may keep its pin.
-    const bool is_retried = manifest_.version < kCheckpointFormat2 ||
-                            (!parts_.must_finish && partition.incomplete_reason == kUnpinnedReason);
+    const bool is_retried = !parts_.must_finish && partition.incomplete_reason == kUnpinnedReason;
     if (is_retried && !partition.incomplete_reason.empty())
         return Error{Errc::kBusy, fmt::format("partition {} is incomplete: {}", topic->name,
                                               partition.incomplete_reason)};

@@ -40,7 +40,9 @@ private:
         command_.size_bytes = static_cast<std::uint32_t>(bytes_->size());
         for (cluster::RemoteAppend& append : command_.appends)
             for (cluster::Extent& extent : append.extents) extent.object = command_.object;
-        if (core_.state().cluster_version() < cluster::kClusterVersion9) remove_checksums();
+        if (!core_.state().has(cluster::Feature::kExtentChecksums) &&
+            !mutant_on(Mutant::kNewFormatTooEarly))
+            remove_checksums();
         // The claim proves that the object has not landed beside an unmounted directory.
         auto put = [&store = core_.options.remote->store(), key = object_key(command_.object),
                     bytes = std::move(bytes_), claim = claim_,

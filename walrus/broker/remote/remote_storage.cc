@@ -86,9 +86,7 @@ void RemoteStorage::tick() {
     core_.later([this] { tick(); }, std::min(kRemoteTickMs, remote_.options().check_interval_ms));
     // Until this run is registered, the broker is replaying old metadata.
     const cluster::Node* const self = core_.state().node(core_.self());
-    if (self == nullptr || self->boot != core_.member->self().boot ||
-        core_.state().cluster_version() < cluster::kClusterVersion6)
-        return;
+    if (self == nullptr || self->boot != core_.member->self().boot) return;
     const std::optional<BucketClaim> claim = own_claim();
     if (claim) {
         if (!claim->is_clone) poll_challenge(*claim);
@@ -302,8 +300,6 @@ RemoteStatus RemoteStorage::status() const {
         .failures = remote_.failures()};
     for (const auto& [id, restore] : state.data().topic_restores)
         status.restoring_topics.push_back(state.topic(id)->name);
-    if (state.cluster_version() < cluster::kClusterVersion6)
-        status.checkpoint_progress = "waiting for cluster version 6; finish the rolling upgrade";
     // The notes of earlier checkpoints stay in the metadata when checkpoints are turned off.
     const bool is_turned_off = status.checkpoint_interval_ms == 0 && own_claim();
     if (is_turned_off) status.checkpoint_progress.clear();
@@ -329,10 +325,6 @@ void RemoteStorage::request_checkpoint(std::function<void(Result<cluster::Index>
         return done(Error{Errc::kInvalidArgument,
                           "cannot take a checkpoint: the object store is read-only, or "
                           "object_store_checkpoint_interval_ms is 0"});
-    if (core_.state().cluster_version() < cluster::kClusterVersion6)
-        return done(Error{Errc::kInvalidArgument,
-                          "cannot take a checkpoint below cluster version 6; finish the rolling "
-                          "upgrade"});
     core_.member->propose(cluster::SetNotes{{{kCheckpointRequestNote, "requested"}}},
                           [done = std::move(done)](const Result<cluster::CommandResult>& result) {
                               if (!result) return done(result.error());

@@ -194,9 +194,6 @@ void restore_topic(Core& core, TopicAdmin& admin, member::Jobs& jobs, const Buck
                                    ? "; choose another name with --as, or delete that topic first"
                                    : "")});
     };
-    if (core.state().cluster_version() < cluster::kClusterVersion8)
-        return respond(Error{Errc::kInvalidArgument,
-                             "this requires cluster version 8; finish the rolling upgrade"});
     if (core.state().data().topic_restores.size() >= cluster::kMaxTopicRestores)
         return respond(Error{Errc::kResourceExhausted,
                              fmt::format("{} restores are running, which is the limit; retry later",

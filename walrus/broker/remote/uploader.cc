@@ -38,7 +38,7 @@ std::string producer_state_before(const Core& core, const cluster::SegmentKey& o
 std::optional<records::TransactionLedger> transactions_before(const cluster::ClusterState& state,
                                                               const LedPartition& partition,
                                                               const UploadRange& range) {
-    if (state.cluster_version() < cluster::kClusterVersion9) return std::nullopt;
+    if (!state.has(cluster::Feature::kExtentLedgers)) return std::nullopt;
     if (range.starts_stable) return records::TransactionLedger();
     const cluster::RemoteLog* const log =
         is_outdated_by_compaction(partition.topic, partition.log)
@@ -105,8 +105,7 @@ std::optional<UploadRange> Uploader::plan(const LedPartition& partition) const {
     const Offset tiered_end =
         tiering_goal(partition, tiering_rules(core_.configs, config), core_.loop.wall_ms());
     const std::uint64_t object_bytes = remote_.options().object_bytes;
-    if (!is_outdated_by_compaction(partition.topic, partition.log) ||
-        core_.state().cluster_version() < cluster::kClusterVersion8)
+    if (!is_outdated_by_compaction(partition.topic, partition.log))
         return plan_upload(partition, tiered_end, goal, object_bytes);
     const cluster::RemoteLog* const replacement =
         core_.state().data().remote_log(cluster::replacement_key(partition.topic.id));
@@ -194,8 +193,7 @@ void Uploader::visit(const cluster::Topic& topic) {
     // The next pass repeats a command that fails.
     if (const Offset start = size_retention_start(*partition);
         start > topic.log_start_offset() && cluster::may_clean_up(core_.state().data(), topic))
-        core_.trims->add({topic.id, start, cluster::cleanup_condition(core_.state(), topic)},
-                         [](const Status&) {});
+        core_.trims->add({topic.id, start, topic.version}, [](const Status&) {});
     const TieringRules rules = tiering_rules(core_.configs, topic.config);
     if (!rules.is_tiered) return;
     pass_lag_bytes_ += upload_lag_bytes(*partition);
@@ -208,7 +206,7 @@ void Uploader::apply_local_retention(const LedPartition& partition, const Tierin
         50;  // It bounds the rollovers of the whole cluster.
     const cluster::Topic& topic = partition.topic;
     const std::uint64_t wall_ms = core_.loop.wall_ms();
-    cluster::OffloadSegments command{topic.id, 0, cluster::cleanup_condition(core_.state(), topic)};
+    cluster::OffloadSegments command{topic.id, 0, topic.version};
     if (const auto first_kept = plan_offload(partition, rules, wall_ms)) {
         command.first_kept = *first_kept;
         return offloader_.add(command);
@@ -231,9 +229,7 @@ void Uploader::apply_local_retention(const LedPartition& partition, const Tierin
                 reply(true);
             });
     }
-    if (core_.state().cluster_version() < cluster::kClusterVersion8 ||
-        plan_offload(partition, rules, wall_ms, true) != open.number)
-        return;
+    if (plan_offload(partition, rules, wall_ms, true) != open.number) return;
     command.first_kept = open.number;
     core_.shard_of(topic.id).request<std::string>(
         [this, command](std::string state) mutable {

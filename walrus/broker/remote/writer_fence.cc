@@ -43,7 +43,7 @@ WriterFence::WriterFence(MainCore& core, member::Jobs& jobs)
       directory_birth_ns_(remote_.options().directory_birth_ns()) {}
 
 bool WriterFence::tick(const BucketClaim& claim) {
-    if (core_.state().cluster_version() < cluster::kClusterVersion9) return true;
+    if (!core_.state().has(cluster::Feature::kWriterEpochs)) return true;
     const cluster::NodeId controller = core_.member->controller();
     if (controller == cluster::kNobody) return false;
     const std::uint64_t now_ms = core_.loop.now_ms();

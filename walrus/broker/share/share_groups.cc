@@ -22,11 +22,6 @@ ShareGroups::ShareGroups(MainCore& core, Broker& broker, FindPartition find_part
       sessions_(context_),
       coordinator_(context_) {}
 
-bool ShareGroups::is_available() const {
-    return context_.is_open() &&
-           context_.core.state().cluster_version() >= cluster::kClusterVersion6;
-}
-
 bool ShareGroups::has_notes(std::string_view prefix) const {
     const auto& notes = context_.core.state().data().notes;
     const auto first = notes.lower_bound(prefix);

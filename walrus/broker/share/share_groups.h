@@ -28,8 +28,7 @@ public:
     ShareGroups(MainCore& core, Broker& broker, FindPartition find_partition);
     ~ShareGroups() { sessions_.close(); }
 
-    // Returns true from cluster version 6 on.
-    bool is_available() const;
+    bool is_open() const { return context_.is_open(); }
     const ShareOptions& options() const { return context_.options(); }
     ShareCoordinator& coordinator() { return coordinator_; }
     ShareSessions& sessions() { return sessions_; }

@@ -101,7 +101,7 @@ public:
         forget_offsets(group, places,
                        [done, count = places.size()](const Status&) { done(count); });
     }
-    OffsetStoreFeatures features() const override { return supported; }
+    bool expires_by_default() const override { return false; }
     void acquire(std::string_view /*group*/, std::string_view /*topic*/, std::int32_t /*partition*/,
                  StatusCallback done) override {
         done({});
@@ -111,7 +111,6 @@ public:
     Status commit_status = {};  // An error makes every commit fail.
     Status keep_status = {};    // An error makes every keep_group() fail.
     Status coordinator_status = {};
-    OffsetStoreFeatures supported = {true, true, true};
     int commit_calls = 0;
     std::size_t written_bytes = 0;  // Of group metadata.
 

@@ -63,7 +63,7 @@ class RemoteCluster : public TransactionalWorld {
 public:
     explicit RemoteCluster(ClusterBrokerOptions options, std::optional<RestoreRequest> restore = {},
                            std::uint64_t number = 0)
-        : TransactionalWorld(std::move(options), false, std::move(restore), number) {}
+        : TransactionalWorld(std::move(options), std::move(restore), number) {}
 
     using TransactionalWorld::add_group, TransactionalWorld::add_offset, TransactionalWorld::append,
         TransactionalWorld::committed, TransactionalWorld::end, TransactionalWorld::init,

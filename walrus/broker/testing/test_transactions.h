@@ -17,13 +17,11 @@ protected:
     using Texts = std::vector<std::string>;
 
     explicit TransactionalWorld(ClusterBrokerOptions options = {},
-                                bool holds_cluster_version = false,
                                 std::optional<RestoreRequest> restore = {},
                                 std::uint64_t seed_offset = 0)
         : world_(seed_ + seed_offset) {
         world_.restore = std::move(restore);
         world_.broker_options = std::move(options);
-        world_.holds_cluster_version = holds_cluster_version;
         world_.make(3);
         world_.network().set_delay_ms(4);
     }

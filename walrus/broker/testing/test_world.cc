@@ -43,7 +43,6 @@ void World::enter(cluster::NodeId id) {
     node.options.directory = "member";
     node.options.id = id;
     node.options.max_cluster_version = max_cluster_version;
-    node.options.hold_cluster_version = holds_cluster_version;
     node.options.producer_id_expiration_ms = broker_options.producer_id_expiration_ms;
     node.options.peer_address = address_of(id);
     node.options.text_address = address_of(id) + ":8080";

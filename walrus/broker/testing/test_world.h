@@ -36,7 +36,6 @@ public:
     // These three must be set before make().  Each broker gets its own copy of a RemoteContext.
     ClusterBrokerOptions broker_options = {};
     std::optional<RestoreRequest> restore = {};  // Any owner but 0 stands for the new cluster.
-    bool holds_cluster_version = false;
     cluster::ClusterVersion max_cluster_version = cluster::kMaxClusterVersion;  // Of each start().
     std::uint64_t metadata_limit_bytes = UINT64_MAX;  // It applies from the next start().
     // It applies from the next start().  The environment variable WALRUS_SHARDS sets the default.

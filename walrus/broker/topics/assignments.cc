@@ -21,12 +21,10 @@ Assignment ClusterPartitionView::assignment() const {
                 true};
     const std::vector<cluster::NodeId>& assigned = found->config.assigned;
     // A broker that stands in for a dead one is not part of a reassignment.
-    const bool has_stand_ins =
-        core_.state().cluster_version() >= cluster::kClusterVersion5 &&
-        std::ranges::any_of(assigned, [&](cluster::NodeId id) {
-            const cluster::Node* const node = core_.state().node(id);
-            return node == nullptr || node->state != cluster::NodeState::kLive;
-        });
+    const bool has_stand_ins = std::ranges::any_of(assigned, [&](cluster::NodeId id) {
+        const cluster::Node* const node = core_.state().node(id);
+        return node == nullptr || node->state != cluster::NodeState::kLive;
+    });
     if (assigned.empty() || reassignment.is_cancelled() || has_stand_ins) return {ids(assigned)};
     std::set<cluster::NodeId> adding;
     std::set<cluster::NodeId> removing;
@@ -51,8 +49,7 @@ void ClusterBroker::assign(const TopicPartition& place, std::vector<BrokerId> no
     auto make = [this, place, nodes = std::move(nodes)]() -> Result<cluster::CommandBody> {
         const cluster::Topic* const topic = core_.find(place.topic, place.partition);
         if (topic == nullptr) return no_topic(place.topic);
-        auto config =
-            nodes.empty() ? without_target(core_, *topic) : with_target(core_, *topic, nodes);
+        auto config = nodes.empty() ? without_target(*topic) : with_target(core_, *topic, nodes);
         if (!config) return std::move(config).error();
         return cluster::CommandBody(cluster::UpdateTopic{topic->id, topic->version, *config});
     };

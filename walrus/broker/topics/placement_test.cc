@@ -69,14 +69,6 @@ TEST_F(TopicPlacementTest, ATextTopicRotatesOverTheCluster) {
     EXPECT_EQ(write(8).size(), 3U);
 }
 
-TEST_F(TopicPlacementTest, ATopicOfAnOlderClusterVersionRotatesOverTheCluster) {
-    world_.holds_cluster_version = true;
-    create(1);
-    EXPECT_EQ(rotation().value, "cluster");
-    EXPECT_EQ(write(8).size(), 3U);
-    EXPECT_FALSE(world_.configure(1, "t", {{kRotation, "off"}}));
-}
-
 TEST_F(TopicPlacementTest, EachBrokerReportsTheBytesThatItStores) {
     create(1, true);
     const cluster::NodeId first = *write(2).begin();

@@ -87,9 +87,7 @@ Result<cluster::TopicConfig> with_target(const Core& core, const cluster::Topic&
     auto completed = assigned_to(core, partition.config, nodes);
     if (completed && completed->replication_factor < partition.config.replication_factor)
         WALRUS_RETURN_IF_ERROR(check_quorums(*completed, completed->replication_factor));
-    if (!completed || core.state().cluster_version() < cluster::kClusterVersion5 ||
-        is_target_complete(core, partition, completed->assigned))
-        return completed;
+    if (!completed || is_target_complete(core, partition, completed->assigned)) return completed;
     cluster::Reassignment reassignment = cluster::reassignment_of(partition.config);
     reassignment.target = completed->assigned;
     if (reassignment.original.empty()) reassignment.original = partition.config.assigned;
@@ -109,12 +107,7 @@ Result<cluster::TopicConfig> with_target(const Core& core, const cluster::Topic&
     return core.configs.changed(config, {});  // This keeps the settings within their size limit.
 }
 
-Result<cluster::TopicConfig> without_target(const Core& core, const cluster::Topic& partition) {
-    if (core.state().cluster_version() < cluster::kClusterVersion5)
-        return Error{Errc::kUnsupported,
-                     fmt::format("cannot cancel the reassignment of partition {}: this requires "
-                                 "cluster version 5; reassign it to its original brokers instead",
-                                 partition.name)};
+Result<cluster::TopicConfig> without_target(const cluster::Topic& partition) {
     if (!cluster::has_reassignment(partition.config))
         return Error{
             Errc::kInvalidArgument,

@@ -16,7 +16,7 @@ Result<cluster::TopicConfig> assigned_to(const Core& core, cluster::TopicConfig 
 Result<cluster::TopicConfig> with_target(const Core& core, const cluster::Topic& partition,
                                          const std::vector<BrokerId>& nodes);
 // Returns the config that cancels the reassignment.  kInvalidArgument: none is running.
-Result<cluster::TopicConfig> without_target(const Core& core, const cluster::Topic& partition);
+Result<cluster::TopicConfig> without_target(const cluster::Topic& partition);
 
 // On the controller, completes a reassignment once its target brokers have the whole partition, and
 // forgets a cancelled one once its replicas are removed.  It also ends assignments and

@@ -47,10 +47,6 @@ Status check_enabling(const Core& core) {
         return Error{Errc::kInvalidArgument,
                      "config remote.storage.enable: 'true' requires an object store; start all "
                      "brokers with --object-store"};
-    if (core.state().cluster_version() < cluster::kClusterVersion6)
-        return Error{Errc::kInvalidArgument,
-                     "config remote.storage.enable: 'true' requires cluster version 6; finish the "
-                     "rolling upgrade"};
     return {};
 }
 
@@ -59,16 +55,7 @@ Status check_enabling(const Core& core) {
 Status check_remote_configs(const Core& core, const cluster::TopicConfig* before,
                             const cluster::TopicConfig& config) {
     const bool was_enabled = before != nullptr && cluster::has_remote_storage(*before);
-    if (!cluster::has_remote_storage(config)) {
-        // From cluster version 8 on, the records are copied back instead of being deleted.
-        if (!was_enabled || core.state().cluster_version() >= cluster::kClusterVersion8 ||
-            core.configs.setting(config, kDeleteOnDisableConfig) == "true")
-            return {};
-        return Error{Errc::kInvalidArgument,
-                     "config remote.storage.enable: turning it off deletes the records that are "
-                     "only in the object store; set remote.log.delete.on.disable=true to confirm "
-                     "that, or set remote.log.copy.disable=true to keep them and stop uploading"};
-    }
+    if (!cluster::has_remote_storage(config)) return {};
     if (!was_enabled) WALRUS_RETURN_IF_ERROR(check_enabling(core));
     WALRUS_RETURN_IF_ERROR(check_local_retention(
         core.configs, config, {"retention.ms", kLocalRetentionMsConfig, kCopyLagMsConfig}));

@@ -9,15 +9,10 @@
 
 namespace walrus::broker {
 
-Result<std::vector<std::uint64_t>> take_start_offsets(TopicSpec& spec,
-                                                      const cluster::ClusterState& state) {
+Result<std::vector<std::uint64_t>> take_start_offsets(TopicSpec& spec) {
     std::vector<std::uint64_t> offsets;
     const auto config = std::ranges::find(spec.configs, "walrus.start.offsets", &ConfigEntry::name);
     if (config == spec.configs.end()) return offsets;
-    if (state.cluster_version() < cluster::kClusterVersion4)
-        return Error{Errc::kInvalidArgument,
-                     "walrus.start.offsets: this config requires cluster version 4; finish the "
-                     "rolling upgrade"};
     std::istringstream list(config->value);
     for (std::string text; std::getline(list, text, ',');) {
         const auto offset = parse_number<std::uint64_t>(text);

@@ -14,7 +14,6 @@ namespace walrus::broker {
 // Removes the config walrus.start.offsets from `spec`, and returns its comma-separated offsets.
 // They are those of the first partitions, and the others start at 0. kInvalidArgument: the value is
 // malformed, or the cluster version is below 4.
-Result<std::vector<std::uint64_t>> take_start_offsets(TopicSpec& spec,
-                                                      const cluster::ClusterState& state);
+Result<std::vector<std::uint64_t>> take_start_offsets(TopicSpec& spec);
 
 }  // namespace walrus::broker

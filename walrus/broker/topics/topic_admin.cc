@@ -5,8 +5,10 @@
 #include <utility>
 
 #include "walrus/broker/outcomes.h"
-#include "walrus/broker/topics/legacy_topics.h"
+#include "walrus/broker/topics/pending_change.h"
+#include "walrus/broker/topics/topic_conversion.h"
 #include "walrus/broker/topics/topic_requests.h"
+#include "walrus/cluster/metadata/topics/partition_config.h"
 
 namespace walrus::broker {
 namespace {
@@ -131,8 +133,6 @@ void TopicAdmin::attempt_creation(Request& request, const TopicSpec& spec) {
     if (!segments) return retry(request, segments.error());
     command->restore = request.restore;
     command->segments = *std::move(segments);
-    if (core_.state().cluster_version() < cluster::kClusterVersion7)
-        return propose(request, legacy_create(core_, *command));
     propose(request, cluster::CommandBody(*std::move(command)));
 }
 
@@ -150,9 +150,8 @@ Result<cluster::FirstSegments> TopicAdmin::place(Request& request,
     WALRUS_RETURN_IF_ERROR(core_.cluster_member->check_replica_capacity(config.durability));
     growth.request = request.number;
     growth.spread = spread_ - present;
-    const bool has_records = core_.state().cluster_version() >= cluster::kClusterVersion7;
     cluster::FirstSegments segments =
-        finisher_.place(config, growth, present, has_records ? kFirstSlicePartitions : 1);
+        finisher_.place(config, growth, present, kFirstSlicePartitions);
     if (segments.empty())
         return Error{Errc::kResourceExhausted,
                      fmt::format("cannot {} topic '{}': fewer brokers are available than its "
@@ -160,7 +159,6 @@ Result<cluster::FirstSegments> TopicAdmin::place(Request& request,
                                  present == 0 ? "create" : "add partitions to", request.name,
                                  config.min_ack)};
     spread_ += growth.partition_count - present;
-    request.growth = growth;
     return segments;
 }
 
@@ -192,10 +190,19 @@ void TopicAdmin::attempt_change(Request& request, const TopicChange& change) {
     if (!command) return refuse(request, command.error());
     const cluster::TopicRecord* const record =
         cluster::find_record(core_.state().data(), first->name);
-    const bool is_growing =
-        record != nullptr ? record->is_growing() : pending_change(first->config).has_value();
-    if ((command->growth && is_growing) ||
-        (command->change && record != nullptr && record->outdated_count > 0))
+    if (record == nullptr) {
+        // A topic of an earlier release waits for the controller's conversion.  If its config does
+        // not allow one, the requested change may be the remedy.
+        const std::string defaults = updater_.defaults();
+        if (!command->change || pending_change(first->config) ||
+            converted_config(core_.configs, partition_configs(core_.state().data(), *first),
+                             defaults))
+            return retry(request, topic_is_changing(request.name));
+        auto remedy = converted_config(core_.configs, {command->change->config}, defaults);
+        return remedy ? convert(request, *std::move(remedy)) : refuse(request, remedy.error());
+    }
+    if ((command->growth && record->is_growing()) ||
+        (command->change && record->outdated_count > 0))
         return retry(request, topic_is_changing(request.name));
     if (command->growth) {
         auto segments = place(request, command->change ? command->change->config : first->config,
@@ -203,8 +210,6 @@ void TopicAdmin::attempt_change(Request& request, const TopicChange& change) {
         if (!segments) return retry(request, segments.error());
         command->segments = *std::move(segments);
     }
-    if (record == nullptr)
-        return propose(request, legacy_alter(core_, *first, command->change, change.partitions));
     propose(request, cluster::CommandBody(*std::move(command)));
 }
 
@@ -224,7 +229,13 @@ void TopicAdmin::attempt_removal(Request& request) {
         cluster::find_record(core_.state().data(), request.name);
     if (core_.topic(request.topic) == nullptr || (record != nullptr && record->is_deleting))
         return request.is_in_doubt ? accept(request) : refuse(request, no_topic(request.name));
-    if (record == nullptr) return accept(request);
+    if (record == nullptr) {
+        // The controller's conversion may be unable to finish, and any config will do here.
+        cluster::TopicConfig config = end_pending_change(*core_.topic(request.topic)).config;
+        config.settings[cluster::kDefaultsSetting] = updater_.defaults();
+        config.retention = {};
+        return convert(request, {std::move(config)});
+    }
     propose(request, cluster::CommandBody(cluster::RemoveTopic{request.topic}));
 }
 
@@ -261,20 +272,14 @@ void TopicAdmin::attempt(std::uint64_t number) {
     kept(request);
 }
 
-void TopicAdmin::propose(Request& request, Result<cluster::CommandBody> command) {
-    if (!command) return refuse(request, command.error());
-    // Only a record tells later whether an attempt was applied.
-    const bool can_repeat = cluster::find_record(core_.state().data(), request.name) != nullptr ||
-                            std::holds_alternative<cluster::AddTopic>(*command);
-    auto on_result = [this, number = request.number,
-                      can_repeat](const Result<cluster::CommandResult>& result) {
+void TopicAdmin::propose(Request& request, cluster::CommandBody command) {
+    auto on_result = [this, number = request.number](const Result<cluster::CommandResult>& result) {
         if (core_.member == nullptr) return;
         Request& proposed = running_.at(number);
         if (!result) {
             const bool is_timeout = result.error().code == Errc::kTimeout;
             proposed.is_in_doubt = proposed.is_in_doubt || is_timeout;
-            return is_timeout && can_repeat ? retry(proposed, result.error())
-                                            : refuse(proposed, result.error());
+            return is_timeout ? retry(proposed, result.error()) : refuse(proposed, result.error());
         }
         if (!result->applied())
             return retry(proposed, command_error("topic " + proposed.name, result->outcome));
@@ -282,7 +287,18 @@ void TopicAdmin::propose(Request& request, Result<cluster::CommandBody> command)
         proposed.topic = result->topic;
         accept(proposed);
     };
-    core_.member->propose(*std::move(command), std::move(on_result));
+    core_.member->propose(std::move(command), std::move(on_result));
+}
+
+void TopicAdmin::convert(Request& request, cluster::ConfigChange change) {
+    request.is_in_doubt = true;  // A failure after the conversion has changed something.
+    core_.member->propose(
+        cluster::ConvertTopic{request.topic, core_.state().applied_index(), std::move(change)},
+        [this, number = request.number](const auto&) {
+            if (core_.member == nullptr) return;
+            Request& converted = running_.at(number);
+            retry(converted, topic_is_changing(converted.name));
+        });
 }
 
 void TopicAdmin::retry(Request& request, Error reason) {
@@ -298,7 +314,7 @@ void TopicAdmin::retry(Request& request, Error reason) {
 
 void TopicAdmin::accept(Request& request) {
     Request ended = std::move(running_.extract(request.number).mapped());
-    finisher_.await(ended.topic, ended.goal, std::move(ended.growth), std::move(ended.done));
+    finisher_.await(ended.topic, ended.goal, std::move(ended.done));
     start_queued();
 }
 

@@ -50,8 +50,7 @@ private:
         std::function<void(Request&)> attempt = {};
         std::uint64_t number = 0;
         std::uint64_t deadline_ms = 0;
-        cluster::TopicGrowth growth = {};  // Of the latest attempt.
-        bool is_in_doubt = false;          // An attempt has timed out, and may still be applied.
+        bool is_in_doubt = false;  // An attempt has timed out, and may still be applied.
         bool was_retried = false;
         std::optional<cluster::TopicRestore> restore = {};
     };
@@ -74,7 +73,9 @@ private:
     // Starts queued requests while few enough are running.
     void start_queued();
     void attempt(std::uint64_t number);
-    void propose(Request& request, Result<cluster::CommandBody> command);
+    void propose(Request& request, cluster::CommandBody command);
+    // Gives a topic of an earlier release a record, and then makes another attempt.
+    void convert(Request& request, cluster::ConfigChange change);
     // Makes another attempt soon, or fails with `reason` after the request's deadline.
     void retry(Request& request, Error reason);
     // These two end the request.  accept() first waits for the remaining slices.

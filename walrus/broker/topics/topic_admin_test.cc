@@ -7,12 +7,11 @@ namespace walrus::broker {
 namespace {
 
 // The parameter is the cluster version.
-class TopicAdminTest : public ::testing::TestWithParam<cluster::ClusterVersion> {
+class TopicAdminTest : public ::testing::Test {
 protected:
     static constexpr std::int32_t kWide = 2 * cluster::kTopicSlicePartitions + 10;
 
     TopicAdminTest() {
-        world_.max_cluster_version = GetParam();
         world_.make(3);
         world_.network().set_delay_ms(10);
         controller_ = world_.controller();
@@ -36,7 +35,7 @@ protected:
     cluster::NodeId other_ = 0;
 };
 
-TEST_P(TopicAdminTest, TheLoserOfTwoCreationsChangesNothing) {
+TEST_F(TopicAdminTest, TheLoserOfTwoCreationsChangesNothing) {
     const auto winner = world_.send_create(controller_, 4, "-1");
     const auto loser = world_.send_create(follower_, 6, "3000");
     ASSERT_FALSE(loser->has_value()) << "both requests must pass the first check";
@@ -47,7 +46,7 @@ TEST_P(TopicAdminTest, TheLoserOfTwoCreationsChangesNothing) {
     EXPECT_THAT(world_.retentions_ms(), ::testing::ElementsAre(0));
 }
 
-TEST_P(TopicAdminTest, ABrokerThatHasSeenHalfOfACreationDeletesNoPartition) {
+TEST_F(TopicAdminTest, ABrokerThatHasSeenHalfOfACreationDeletesNoPartition) {
     const auto first = world_.send_create(controller_, kWide, "-1");
     ASSERT_TRUE(world_.run_until([&] { return stored() > 1; }));
     world_.network().isolate(other_);
@@ -59,7 +58,7 @@ TEST_P(TopicAdminTest, ABrokerThatHasSeenHalfOfACreationDeletesNoPartition) {
     EXPECT_EQ(world_.visible(other_), kWide);
 }
 
-TEST_P(TopicAdminTest, ACreationFinishesAfterTheControllerHasDied) {
+TEST_F(TopicAdminTest, ACreationFinishesAfterTheControllerHasDied) {
     world_.send_create(controller_, kWide, "-1");
     ASSERT_TRUE(world_.run_until([&] { return stored() > 0; }));
     world_.kill(controller_);
@@ -67,7 +66,7 @@ TEST_P(TopicAdminTest, ACreationFinishesAfterTheControllerHasDied) {
     expect_one_step(0, kWide);
 }
 
-TEST_P(TopicAdminTest, AGrowthFinishesAfterTheControllerHasDied) {
+TEST_F(TopicAdminTest, AGrowthFinishesAfterTheControllerHasDied) {
     create(2, "-1");
     world_.send_change(controller_, {.partitions = kWide});
     ASSERT_TRUE(world_.run_until([&] { return stored() > 2; }));
@@ -76,7 +75,7 @@ TEST_P(TopicAdminTest, AGrowthFinishesAfterTheControllerHasDied) {
     expect_one_step(2, kWide);
 }
 
-TEST_P(TopicAdminTest, AConfigChangeFinishesAfterTheControllerHasDied) {
+TEST_F(TopicAdminTest, AConfigChangeFinishesAfterTheControllerHasDied) {
     create(kWide, "3000");
     world_.send_change(controller_, {{{"retention.ms", "-1"}}});
     ASSERT_TRUE(world_.run_until([&] { return world_.retentions_ms().size() == 2; }));
@@ -85,22 +84,18 @@ TEST_P(TopicAdminTest, AConfigChangeFinishesAfterTheControllerHasDied) {
         world_.run_until([&] { return world_.retentions_ms() == std::set<std::uint64_t>{0}; }));
 }
 
-TEST_P(TopicAdminTest, AnInterruptedDeletionLeavesNoOrphan) {
+TEST_F(TopicAdminTest, AnInterruptedDeletionLeavesNoOrphan) {
     create(kWide, "-1");
     world_.send_delete(controller_);
     ASSERT_TRUE(world_.run_until([&] { return stored() < kWide; }));
     world_.kill(controller_);
     ASSERT_GT(stored(), 0U);
-    if (GetParam() >= cluster::kClusterVersion7) {
-        EXPECT_EQ(world_.visible(other_), 0);
-    } else {
-        EXPECT_TRUE(world_.drop(other_, "t"));
-    }
+    EXPECT_EQ(world_.visible(other_), 0);
     EXPECT_TRUE(world_.await(world_.send_create(other_, 2, "-1")));
     EXPECT_EQ(stored(), 2U);
 }
 
-TEST_P(TopicAdminTest, ConcurrentChangesAllTakeEffect) {
+TEST_F(TopicAdminTest, ConcurrentChangesAllTakeEffect) {
     create(3, "3000");
     const auto requests = {world_.send_change(follower_, {.partitions = 40}),
                            world_.send_change(controller_, {{{"retention.ms", "-1"}}}),
@@ -111,7 +106,7 @@ TEST_P(TopicAdminTest, ConcurrentChangesAllTakeEffect) {
         EXPECT_EQ(partition.config.retention, cluster::Retention{.max_bytes = 5}) << partition.name;
 }
 
-TEST_P(TopicAdminTest, AChangeThatDependsOnTheConfigIsDerivedAgainAfterAConflict) {
+TEST_F(TopicAdminTest, AChangeThatDependsOnTheConfigIsDerivedAgainAfterAConflict) {
     create(2, "1");
     const auto append_digit = [&](cluster::NodeId at, const char* digit) {
         return world_.send_change(
@@ -125,7 +120,7 @@ TEST_P(TopicAdminTest, AChangeThatDependsOnTheConfigIsDerivedAgainAfterAConflict
     EXPECT_THAT(world_.retentions_ms(), ::testing::ElementsAre(123));
 }
 
-TEST_P(TopicAdminTest, DelayedRequestsDoNotTouchANewTopicOfTheSameName) {
+TEST_F(TopicAdminTest, DelayedRequestsDoNotTouchANewTopicOfTheSameName) {
     create(3, "-1");
     world_.network().isolate(follower_);
     const auto change = world_.send_change(follower_, {{{"retention.ms", "1"}}});
@@ -140,7 +135,7 @@ TEST_P(TopicAdminTest, DelayedRequestsDoNotTouchANewTopicOfTheSameName) {
     EXPECT_THAT(world_.retentions_ms(), ::testing::ElementsAre(0));
 }
 
-TEST_P(TopicAdminTest, AnIdlePartitionSurvivesItsLeaderAfterAReassignmentToThreeReplicas) {
+TEST_F(TopicAdminTest, AnIdlePartitionSurvivesItsLeaderAfterAReassignmentToThreeReplicas) {
     const auto leader = static_cast<BrokerId>(follower_);
     ASSERT_TRUE(world_.create(controller_, {"t", 1, 1, {}, {{leader}}}));
     ASSERT_TRUE(world_.produce(follower_, "t", {"a"}).status);
@@ -154,9 +149,6 @@ TEST_P(TopicAdminTest, AnIdlePartitionSurvivesItsLeaderAfterAReassignmentToThree
     world_.kill(follower_);
     EXPECT_EQ(world_.consume("t").size(), 1U);
 }
-
-INSTANTIATE_TEST_SUITE_P(Versions, TopicAdminTest,
-                         ::testing::Values(cluster::kClusterVersion6, cluster::kMaxClusterVersion));
 
 }  // namespace
 }  // namespace walrus::broker

@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "walrus/broker/topics/legacy_topics.h"
+#include "walrus/broker/topics/pending_change.h"
 #include "walrus/broker/topics/topic_defaults.h"
 #include "walrus/cluster/metadata/placement.h"
 #include "walrus/cluster/metadata/topics/partition_config.h"
@@ -101,8 +101,6 @@ private:
                                            [](cluster::TopicId id) { return id != 0; });
         if (orphans == 0) return;
         std::string before;
-        if (state_.cluster_version() < cluster::kClusterVersion7)
-            before = "finish the rolling upgrade, and then ";
         if (visible == 0)
             before += fmt::format(
                 "run `walrus-cli topics create {} --partitions 1 --config retention.ms=-1`, and "

@@ -30,21 +30,13 @@ ValuesInForce values_in_force(const ClusterConfigs& configs, const cluster::Topi
     return values;
 }
 
-// Returns the distinct values of each config in the visible partitions, starting with partition 0.
-std::map<std::string, std::vector<std::string>> distinct_values(const ClusterConfigs& configs,
-                                                                const cluster::ClusterData& data,
-                                                                const cluster::Topic& first) {
+// Returns the distinct values of each config, in the order of `partitions`.
+std::map<std::string, std::vector<std::string>> distinct_values(
+    const ClusterConfigs& configs, const std::vector<cluster::TopicConfig>& partitions) {
     std::map<std::string, std::vector<std::string>> all;
-    std::vector<cluster::TopicConfig> seen;
-    for (const cluster::TopicId id : cluster::partitions_named(data, first.name)) {
-        if (id == 0) break;
-        const cluster::TopicConfig config =
-            cluster::with_replication_of(data.topics.at(id).config, first.config);
-        if (std::ranges::count(seen, config) > 0) continue;
-        seen.push_back(config);
+    for (const cluster::TopicConfig& config : partitions)
         for (auto& [name, value] : values_in_force(configs, config))
             if (std::ranges::count(all[name], value) == 0) all[name].push_back(std::move(value));
-    }
     return all;
 }
 
@@ -78,14 +70,26 @@ std::optional<std::string> safest_value(std::string_view name,
     });
 }
 
+std::vector<cluster::TopicConfig> partition_configs(const cluster::ClusterData& data,
+                                                    const cluster::Topic& first) {
+    std::vector<cluster::TopicConfig> configs = {first.config};
+    for (const cluster::TopicId id : cluster::partitions_named(data, first.name)) {
+        if (id == 0) break;
+        cluster::TopicConfig config =
+            cluster::with_replication_of(data.topics.at(id).config, first.config);
+        if (std::ranges::count(configs, config) == 0) configs.push_back(std::move(config));
+    }
+    return configs;
+}
+
 Result<cluster::ConfigChange> converted_config(const ClusterConfigs& broker_configs,
-                                               const cluster::ClusterData& data,
-                                               const cluster::Topic& first,
+                                               const std::vector<cluster::TopicConfig>& partitions,
                                                const std::string& defaults) {
+    const cluster::TopicConfig& first = partitions.front();
     const ClusterConfigs configs = broker_configs.with_defaults(defaults);
     cluster::ConfigChange change;
     ValuesInForce wanted;
-    for (const auto& [name, values] : distinct_values(configs, data, first)) {
+    for (const auto& [name, values] : distinct_values(configs, partitions)) {
         // A reassignment widens the throttled replicas of single partitions.
         if (values.size() > 1 && !name.ends_with(".throttled.replicas"))
             change.conflicts.push_back(name);
@@ -101,7 +105,7 @@ Result<cluster::ConfigChange> converted_config(const ClusterConfigs& broker_conf
                 change.conflicts.emplace_back(name);
     }
 
-    auto config = configs.inheriting(first.config, defaults);
+    auto config = configs.inheriting(first, defaults);
     if (!config) return config.error();
     ValuesInForce inherited = values_in_force(configs, *config);
     // A quorum becomes a topic config only if it would fall.  An ack quorum that nothing has set
@@ -109,14 +113,14 @@ Result<cluster::ConfigChange> converted_config(const ClusterConfigs& broker_conf
     for (const std::string_view quorum : kQuorumConfigs)
         if (const std::string name(quorum);
             config_number(wanted[name]) <= config_number(inherited[name]) ||
-            (name == kQuorumConfigs.back() && !cluster::stored_value(first.config, name)))
+            (name == kQuorumConfigs.back() && !cluster::stored_value(first, name)))
             inherited.erase(name);
     std::vector<ConfigEntry> pinned;
     for (const auto& [name, value] : inherited)
         if (value != wanted.at(name)) pinned.push_back({name, wanted.at(name)});
     config = configs.changed(*config, pinned);
     if (!config) return config.error();
-    if (cluster::quorums_of(*config) != cluster::quorums_of(first.config))
+    if (cluster::quorums_of(*config) != cluster::quorums_of(first))
         change.replication = cluster::ReplicationChange::kQuorums;
     change.config = *std::move(config);
     return change;

@@ -16,12 +16,15 @@ namespace walrus::broker {
 std::optional<std::string> safest_value(std::string_view name,
                                         const std::vector<std::string>& values);
 
-// Returns one config for the topic whose partition 0 is `first`.  Where the partitions differ, it
-// has the safest value and lists a conflict.  A value that differs from `defaults`, which are those
-// of the cluster, becomes the topic's own.  So no partition deletes more than it did before.
+// Returns the distinct configs of the visible partitions, starting with that of partition 0.
+std::vector<cluster::TopicConfig> partition_configs(const cluster::ClusterData& data,
+                                                    const cluster::Topic& first);
+
+// Returns one config for a topic with these partition_configs().  Where they differ, it has the
+// safest value and lists a conflict.  A value that differs from `defaults`, which are those of the
+// cluster, becomes the topic's own.  So no partition deletes more than it did before.
 Result<cluster::ConfigChange> converted_config(const ClusterConfigs& broker_configs,
-                                               const cluster::ClusterData& data,
-                                               const cluster::Topic& first,
+                                               const std::vector<cluster::TopicConfig>& partitions,
                                                const std::string& defaults);
 
 }  // namespace walrus::broker

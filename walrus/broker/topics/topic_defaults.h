@@ -1,4 +1,4 @@
-// The topic defaults of a cluster, from cluster version 7 on.
+// The topic defaults of a cluster.
 //
 // Each broker announces its own defaults in a metadata entry.  A default of the cluster changes
 // when all brokers have announced the same new value.  So neither an election nor one broker with a

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "walrus/base/coverage_mark.h"
-#include "walrus/broker/topics/legacy_topics.h"
+#include "walrus/broker/topics/pending_change.h"
 #include "walrus/cluster/metadata/topics/partition_config.h"
 #include "walrus/cluster/segments/health/cluster_health.h"
 
@@ -15,8 +15,6 @@ namespace {
 
 constexpr std::uint64_t kFinisherTickMs = 50;
 constexpr std::size_t kConcurrentTopicSlices = 8;
-// After this time, every broker helps with the config change of a topic without a record.
-constexpr std::uint64_t kLegacyHelpMs = 1'000;
 
 }  // namespace
 
@@ -25,13 +23,10 @@ void TopicFinisher::update(cluster::TopicId topic) {
     track(topic);
 }
 
-void TopicFinisher::await(cluster::TopicId topic, Goal goal, cluster::TopicGrowth growth,
-                          StatusCallback done) {
+void TopicFinisher::await(cluster::TopicId topic, Goal goal, StatusCallback done) {
     if (core_.member == nullptr) return done(broker_closed());
     if (has_reached(topic, goal)) return done({});
-    Work& work = track(topic);
-    work.waiters.push_back({goal, core_.loop.now_ms(), std::move(done)});
-    if (growth.partition_count != 0) work.growth = std::move(growth);
+    track(topic).waiters.push_back({goal, core_.loop.now_ms(), std::move(done)});
 }
 
 void TopicFinisher::close() {
@@ -117,40 +112,26 @@ void TopicFinisher::end_waiters(cluster::TopicId topic, Work& work,
     });
 }
 
-std::vector<cluster::CommandBody> TopicFinisher::next_slice(const cluster::Topic& first,
-                                                            const Work& work) {
-    const bool deletes = std::ranges::count(work.waiters, Goal::kDeleted, &Waiter::goal) > 0;
-    if (const cluster::TopicRecord* const record =
-            cluster::find_record(core_.state().data(), first.name)) {
-        // The topic was converted during its deletion.
-        if (deletes && !record->is_deleting) return {cluster::RemoveTopic{first.id}};
-        if (core_.member->controller() != core_.self()) return {};
-        if (record->is_deleting || record->outdated_count > 0)
-            return {cluster::ContinueTopic{first.id}};
-        // A slice with many replicas for each partition must still fit into a Raft entry.
-        const std::uint32_t count =
-            cluster::kTopicSlicePartitions * 3 / std::max(3U, first.config.replication_factor);
-        cluster::FirstSegments segments =
-            place(first.config, record->growth, record->prepared_count, count);
-        if (segments.empty()) return {};
-        return {cluster::ContinueTopic{first.id, std::move(segments)}};
-    }
-    if (deletes) return legacy_deletion_slice(core_, first);
-    const std::uint32_t new_count =
-        pending_change(first.config).value_or(PendingChange()).new_count;
-    const std::uint64_t help_ms = new_count == 0 ? kLegacyHelpMs : core_.options.patience_ms;
-    if (work.waiters.empty() && core_.loop.now_ms() < work.progress_ms + help_ms) return {};
-    const cluster::TopicGrowth growth =
-        work.growth.partition_count == new_count ? work.growth : cluster::TopicGrowth();
-    return legacy_change_slice(core_, first, growth,
-                               [&](const cluster::TopicConfig& config, std::uint32_t index) {
-                                   return place_one(config, growth.spread + index);
-                               });
+std::vector<cluster::CommandBody> TopicFinisher::next_slice(const cluster::Topic& first) {
+    if (core_.member->controller() != core_.self()) return {};
+    const cluster::TopicRecord* const record =
+        cluster::find_record(core_.state().data(), first.name);
+    if (record == nullptr)
+        return pending_change_slice(core_, first, std::bind_front(&TopicFinisher::place_one, this));
+    if (record->is_deleting || record->outdated_count > 0)
+        return {cluster::ContinueTopic{first.id}};
+    // A slice with many replicas for each partition must still fit into a Raft entry.
+    const std::uint32_t count =
+        cluster::kTopicSlicePartitions * 3 / std::max(3U, first.config.replication_factor);
+    cluster::FirstSegments segments =
+        place(first.config, record->growth, record->prepared_count, count);
+    if (segments.empty()) return {};
+    return {cluster::ContinueTopic{first.id, std::move(segments)}};
 }
 
 void TopicFinisher::propose_slice(const cluster::Topic& first, Work& work) {
     reached<"the controller continues a topic operation">();
-    std::vector<cluster::CommandBody> commands = next_slice(first, work);
+    std::vector<cluster::CommandBody> commands = next_slice(first);
     if (commands.empty()) return;
     work.in_flight = commands.size();
     ++slices_in_flight_;

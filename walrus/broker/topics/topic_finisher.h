@@ -9,9 +9,7 @@
 
 namespace walrus::broker {
 
-// The controller proposes the slices of a topic with a record.  For any other topic, the controller
-// may run an earlier release.  The broker that received the request then proposes them, and every
-// other broker helps after a while.  It is used on the main loop, and `core` must outlive it.
+// The controller proposes the slices.  It is used on the main loop, and `core` must outlive it.
 class TopicFinisher {
 public:
     explicit TopicFinisher(MainCore& core) : core_(core) {}
@@ -21,9 +19,9 @@ public:
 
     // Must be called when partition 0 of a topic is new, has changed or was deleted.
     void update(cluster::TopicId topic);
-    // Calls `done` when the topic has reached the goal or is gone.  With kDeleted, it deletes a
-    // topic that has no record.  kTimeout: the work has made no progress for the broker's timeout.
-    void await(cluster::TopicId topic, Goal goal, cluster::TopicGrowth growth, StatusCallback done);
+    // Calls `done` when the topic has reached the goal or is gone.  kTimeout: the work has made no
+    // progress for the broker's timeout.
+    void await(cluster::TopicId topic, Goal goal, StatusCallback done);
     // Fails all waiting requests with kClosed.
     void close();
 
@@ -41,8 +39,6 @@ private:
     };
     struct Work {
         std::vector<Waiter> waiters = {};
-        cluster::TopicGrowth growth =
-            {};                     // Of this broker's request, for a topic without a record.
         std::size_t remaining = 0;  // The last known TopicRecord::remaining_work().
         std::uint64_t progress_ms = 0;
         std::uint64_t retry_ms = 0;  // No slice is proposed before this time.
@@ -58,7 +54,7 @@ private:
     // Moves the responses of the requests that have ended to `responses`.
     void end_waiters(cluster::TopicId topic, Work& work,
                      std::vector<std::function<void()>>& responses);
-    std::vector<cluster::CommandBody> next_slice(const cluster::Topic& first, const Work& work);
+    std::vector<cluster::CommandBody> next_slice(const cluster::Topic& first);
     void propose_slice(const cluster::Topic& first, Work& work);
     std::optional<cluster::NextSegment> place_one(const cluster::TopicConfig& config,
                                                   std::uint64_t spread);

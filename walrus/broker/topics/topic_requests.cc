@@ -41,16 +41,6 @@ Status check_partition_limit(const cluster::ClusterData& data, std::string_view 
                     added, topic, present, limit)};
 }
 
-// A broker of an earlier release would ignore the config.
-Status check_rotation(const cluster::ClusterState& state, const cluster::TopicConfig& config) {
-    if (state.cluster_version() >= cluster::kClusterVersion5 ||
-        cluster::leader_rotation(config) == cluster::LeaderRotation::kCluster)
-        return {};
-    return Error{Errc::kInvalidArgument,
-                 "config walrus.leader.rotation: this value requires cluster version 5; finish the "
-                 "rolling upgrade"};
-}
-
 // Rejects a requested max.message.bytes that allows larger batches than this broker can store.  The
 // topic may keep its `current` value, because tools send all configs again when they change one.
 Status check_message_bytes(const Core& core, const std::vector<ConfigEntry>& entries,
@@ -78,15 +68,12 @@ Status check_message_bytes(const Core& core, const std::vector<ConfigEntry>& ent
                              bytes, core.options.most_batch_bytes)};
 }
 
-// A new topic must not start with the records of an earlier one.  Without a record, the topic would
-// also show the orphans that follow its last partition.
+// A new topic must not start with the records of an earlier one.
 Status check_orphans(const cluster::ClusterState& state, const TopicSpec& spec) {
     const std::vector<cluster::TopicId> orphans =
         cluster::partitions_named(state.data(), spec.name);
-    const bool has_records = state.cluster_version() >= cluster::kClusterVersion7;
     if (orphans.empty() || orphans.front() != 0 ||
-        !cluster::has_sealed_records(state.data(), orphans,
-                                     has_records ? spec.partitions : orphans.size()))
+        !cluster::has_sealed_records(state.data(), orphans, spec.partitions))
         return {};
     return Error{
         Errc::kInvalidArgument,
@@ -135,10 +122,8 @@ Result<cluster::ConfigChange> plan_configs(const Core& core, const cluster::Topi
     const auto config = core.configs.changed(first.config, entries);
     if (!config) return config.error();
     WALRUS_RETURN_IF_ERROR(check_message_bytes(core, entries, first.config.max_message_bytes));
-    WALRUS_RETURN_IF_ERROR(check_rotation(core.state(), *config));
     WALRUS_RETURN_IF_ERROR(check_remote_configs(core, &first.config, *config));
-    if ((core.state().cluster_version() < cluster::kClusterVersion8 ||
-         !core.configs.is_compacted(*config)) &&
+    if (!core.configs.is_compacted(*config) &&
         core.configs.setting(*config, kDeleteOnDisableConfig) == "true" &&
         core.configs.is_compacted(first.config) && cluster::has_remote_storage(first.config) &&
         !cluster::has_remote_storage(*config) &&
@@ -186,7 +171,7 @@ Result<cluster::AddTopic> plan_creation(const Core& core, TopicSpec spec,
                         spec.name, spec.partitions, core.options.max_partitions)};
     WALRUS_RETURN_IF_ERROR(check_partition_limit(state.data(), spec.name, spec.partitions));
     WALRUS_RETURN_IF_ERROR(check_orphans(state, spec));
-    auto start_offsets = take_start_offsets(spec, state);
+    auto start_offsets = take_start_offsets(spec);
     if (!start_offsets) return start_offsets.error();
     if (!spec.assignments.empty())
         spec.replication_factor = static_cast<std::uint32_t>(spec.assignments.front().size());
@@ -194,15 +179,12 @@ Result<cluster::AddTopic> plan_creation(const Core& core, TopicSpec spec,
     auto config = core.configs.with_defaults(defaults).of_new_topic(
         spec.replication_factor, usable_brokers(core), spec.configs);
     if (!config) return config.error();
-    if (state.cluster_version() >= cluster::kClusterVersion7)
-        config->settings[cluster::kDefaultsSetting] = defaults;
+    config->settings[cluster::kDefaultsSetting] = defaults;
     WALRUS_RETURN_IF_ERROR(check_message_bytes(core, spec.configs, 0));
-    WALRUS_RETURN_IF_ERROR(check_rotation(state, *config));
     WALRUS_RETURN_IF_ERROR(check_remote_configs(core, nullptr, *config));
     enable_default_timestamp_limit(*config);
-    if (state.cluster_version() >= cluster::kClusterVersion5)
-        config->settings[cluster::kDefaultRotationSetting] =
-            core.configs.default_rotation(spec.is_text_topic);
+    config->settings[cluster::kDefaultRotationSetting] =
+        core.configs.default_rotation(spec.is_text_topic);
 
     auto growth = plan_growth(core, *config, spec.partitions, spec.assignments);
     if (!growth) return growth.error();

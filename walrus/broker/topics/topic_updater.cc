@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "walrus/base/log.h"
-#include "walrus/broker/topics/legacy_topics.h"
+#include "walrus/broker/topics/pending_change.h"
 #include "walrus/broker/topics/topic_conversion.h"
 #include "walrus/broker/topics/topic_defaults.h"
 #include "walrus/cluster/metadata/leader_rotation.h"
@@ -28,7 +28,7 @@ std::uint32_t count_live_brokers(const cluster::ClusterState& state) {
 
 // Below cluster version 9, a quorum could outlast the config from which it was derived.
 bool has_stale_quorums(const cluster::ClusterState& state, const cluster::TopicConfig& config) {
-    return state.cluster_version() >= cluster::kClusterVersion9 &&
+    return state.has(cluster::Feature::kCorrectedTopics) &&
            !config.settings.contains(cluster::kOriginalMinInSyncSetting) &&
            cluster::quorums_of(config) != cluster::derived_quorums(config);
 }
@@ -64,16 +64,13 @@ std::string TopicUpdater::defaults() const {
 void TopicUpdater::advance() {
     if (core_.member == nullptr || in_flight_ > 0) return;
     const cluster::ClusterState& state = core_.state();
-    const bool has_records = state.cluster_version() >= cluster::kClusterVersion7;
-    if (has_records) {
-        const std::string name = topic_defaults_note(core_.self());
-        const cluster::KeptNote& announced = state.note(name);
-        is_announced_ = announced.text == own_;
-        if (!is_announced_)
-            return propose(cluster::SetNotes{
-                {{name, own_, announced.version}, {cluster::kDefaultsPendingNote, "1"}}});
-    }
-    if (core_.member->controller() != core_.self() || (has_records && !settle_defaults())) return;
+    const std::string name = topic_defaults_note(core_.self());
+    const cluster::KeptNote& announced = state.note(name);
+    is_announced_ = announced.text == own_;
+    if (!is_announced_)
+        return propose(cluster::SetNotes{
+            {{name, own_, announced.version}, {cluster::kDefaultsPendingNote, "1"}}});
+    if (core_.member->controller() != core_.self() || !settle_defaults()) return;
     const cluster::Index pending = state.note(cluster::kDefaultsPendingNote).version;
     const std::uint32_t live = count_live_brokers(state);
     if (std::exchange(live_brokers_, live) < live) needs_pass_ = true;
@@ -142,18 +139,13 @@ bool TopicUpdater::is_outdated(const cluster::Topic& first) const {
                (cluster::stored_value(first.config, cluster::kDefaultsSetting) !=
                     state.note(kTopicDefaultsNote).text ||
                 has_stale_quorums(state, first.config) || has_former_rotation(first.config));
-    if (pending_change(first.config)) return false;
-    if (state.cluster_version() >= cluster::kClusterVersion7) return true;
-    // The topic would still delete by age or size after the default policy has become "compact".
-    const cluster::Retention& limits = first.config.retention;
-    return limits != cluster::Retention{.reclaim_read = limits.reclaim_read} &&
-           !core_.configs.allows_deletion(first.config);
+    return !pending_change(first.config);
 }
 
 bool TopicUpdater::has_former_rotation(const cluster::TopicConfig& config) const {
     const auto stored = config.settings.find(cluster::kDefaultRotationSetting);
     return stored != config.settings.end() && stored->second == "replicas" &&
-           core_.state().cluster_version() >= cluster::kClusterVersion9 &&
+           core_.state().has(cluster::Feature::kCorrectedTopics) &&
            core_.configs.default_rotation(false) == "off";
 }
 
@@ -186,15 +178,11 @@ std::size_t TopicUpdater::raise_factors(const cluster::Topic& first,
 
 Result<cluster::CommandBody> TopicUpdater::command_for(const cluster::Topic& first) const {
     const cluster::ClusterState& state = core_.state();
-    if (state.cluster_version() < cluster::kClusterVersion7) {
-        const auto config = core_.configs.changed(first.config, {});
-        if (!config) return config.error();
-        return legacy_alter(core_, first, cluster::ConfigChange{*config}, 0);
-    }
     const std::string& current = state.note(kTopicDefaultsNote).text;
     const cluster::TopicRecord* const record = cluster::find_record(state.data(), first.name);
     if (record == nullptr) {
-        auto change = converted_config(core_.configs, state.data(), first, current);
+        auto change =
+            converted_config(core_.configs, partition_configs(state.data(), first), current);
         if (!change) return change.error();
         return cluster::CommandBody(
             cluster::ConvertTopic{first.id, state.applied_index(), *std::move(change)});

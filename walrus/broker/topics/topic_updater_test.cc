@@ -16,24 +16,34 @@ protected:
         world_.broker_options.topic_defaults = defaults;
         for (const cluster::NodeId id : brokers) world_.restart(id);
     }
-    void start_old_cluster() {
-        world_.max_cluster_version = cluster::kClusterVersion6;
-        world_.make(3);
+    // Returns the config of a partition as release 0.4.0 creates it.
+    static cluster::TopicConfig old_config(const std::vector<ConfigEntry>& entries,
+                                           const std::vector<ConfigEntry>& defaults = {}) {
+        return configs_of({.topic_defaults = defaults})->of_new_topic(3, 3, entries).value();
     }
-    void upgrade(const std::vector<ConfigEntry>& defaults = {}) {
-        world_.max_cluster_version = cluster::kMaxClusterVersion;
-        restart_with(defaults);
-        ASSERT_TRUE(world_.run_until([&] { return !world_.state().data().topic_records.empty(); }));
-        world_.run_for(500);
-    }
-    // Creates one partition as release 0.4.0 does.
-    void add_partition(const std::string& name, const std::vector<ConfigEntry>& entries) {
-        const auto config = configs_of(world_.broker_options)->of_new_topic(3, 3, entries);
+    // Adds a partition without a record.  The conversion of a topic begins with partition 0.
+    void add_partition(const std::string& name, const cluster::TopicConfig& config) {
         const auto next =
-            cluster::place_segment(world_.state().data(), {.config = *config, .leader = 1});
-        world_.member(1).propose(cluster::CreateTopic{name, *config, *next}, [](const auto&) {});
+            cluster::place_segment(world_.state().data(), {.config = config, .leader = 1});
+        world_.member(1).propose(cluster::CreateTopic{name, config, *next}, [](const auto&) {});
         ASSERT_TRUE(
             world_.run_until([&] { return world_.member(1).state().find_topic(name) != nullptr; }));
+    }
+    bool is_converted() { return !world_.state().data().topic_records.empty(); }
+    void await_conversion() {
+        ASSERT_TRUE(world_.run_until([&] { return is_converted(); }));
+        world_.run_for(500);
+    }
+    // Adds a topic whose settings leave no space for the retention that its conversion must keep.
+    void add_unconvertible_topic() {
+        world_.broker_options.topic_defaults = {{"retention.ms", "1"}};
+        world_.make(3);
+        cluster::TopicConfig config = old_config({{"segment.index.bytes", "1048576"}});
+        while (cluster::fault_of(config) == nullptr) config.settings["/x"] += 'x';
+        config.settings["/x"].pop_back();
+        add_partition("t", config);
+        world_.run_for(5'000);
+        ASSERT_FALSE(is_converted());
     }
     std::string warnings() {
         std::string all;
@@ -78,43 +88,31 @@ TEST_F(TopicUpdaterTest, ADefaultPolicyOfCompactEndsDeletionByAgeUntilItIsTakenB
     EXPECT_THAT(world_.retentions_ms(), ::testing::ElementsAre(4'000));
 }
 
-TEST_F(TopicUpdaterTest, ADefaultPolicyOfCompactEndsDeletionByAgeBeforeTheUpgradeToo) {
-    start_old_cluster();
-    ASSERT_TRUE(world_.create(1, {"t", 2}));
-    restart_with({{"cleanup.policy", "compact"}});
-    EXPECT_THAT(world_.retentions_ms(), ::testing::ElementsAre(0));
-}
-
 TEST_F(TopicUpdaterTest, AnUpgradeKeepsARetentionThatIsLongerThanTheDefault) {
-    world_.broker_options.topic_defaults = {{"retention.ms", "9000"}};
-    start_old_cluster();
-    ASSERT_TRUE(world_.create(1, {"t", 2}));
-    upgrade({{"retention.ms", "1"}, {"retention.bytes", "1"}});
+    world_.broker_options.topic_defaults = {{"retention.ms", "1"}, {"retention.bytes", "1"}};
+    world_.make(3);
+    for (const char* name : {"t/1", "t"})
+        add_partition(name, old_config({}, {{"retention.ms", "9000"}}));
+    await_conversion();
     expect_reported("retention.bytes", "-1");
     EXPECT_THAT(world_.retentions_ms(), ::testing::ElementsAre(9'000));
     EXPECT_EQ(warnings(), "");
 }
 
 TEST_F(TopicUpdaterTest, AConvertedTopicFollowsLaterDefaults) {
-    start_old_cluster();
-    ASSERT_TRUE(world_.create(1, {"t", 2}));
-    upgrade();
+    world_.make(3);
+    for (const char* name : {"t/1", "t"}) add_partition(name, old_config({}));
+    await_conversion();
     restart_with({{"retention.ms", "-1"}});
     EXPECT_THAT(world_.retentions_ms(), ::testing::ElementsAre(0));
 }
 
-TEST_F(TopicUpdaterTest, PartitionsThatDisagreeKeepTheirRecordsAndGetTheLongestRetention) {
-    start_old_cluster();
-    add_partition("t", {{"retention.ms", "5000000"}, {"walrus.segment.records", "1"}});
-    add_partition("t/1", {{"retention.ms", "1"}, {"walrus.segment.records", "1"}});
-    add_partition("t/2", {{"retention.ms", "9000000"}, {"walrus.segment.records", "1"}});
-    ASSERT_TRUE(world_.produce(1, "t", {"kept"}, {}, 1).status);
-    world_.run_for(30'000);
-    ASSERT_EQ(world_.state().find_topic("t/1")->last().base, Offset{1});
-    EXPECT_THAT(warnings(), ::testing::HasSubstr("2 partitions of topic 't'"));
-
-    upgrade();
-    EXPECT_EQ(world_.state().find_topic("t/1")->log_start_offset(), Offset{0});
+TEST_F(TopicUpdaterTest, PartitionsThatDisagreeGetTheLongestRetention) {
+    world_.make(3);
+    add_partition("t/2", old_config({{"retention.ms", "9000000"}}));
+    add_partition("t/1", old_config({{"retention.ms", "1"}}));
+    add_partition("t", old_config({{"retention.ms", "5000000"}}));
+    await_conversion();
     EXPECT_THAT(world_.retentions_ms(), ::testing::ElementsAre(9'000'000));
     EXPECT_THAT(warnings(), ::testing::HasSubstr("topics alter t --config retention.ms=9000000`"));
     ASSERT_TRUE(world_.configure(1, "t", {{"retention.ms", "9000000"}}));
@@ -122,10 +120,10 @@ TEST_F(TopicUpdaterTest, PartitionsThatDisagreeKeepTheirRecordsAndGetTheLongestR
 }
 
 TEST_F(TopicUpdaterTest, ContradictingPoliciesNeitherCompactNorDelete) {
-    start_old_cluster();
-    add_partition("t", {{"cleanup.policy", "compact"}});
-    add_partition("t/1", {});
-    upgrade();
+    world_.make(3);
+    add_partition("t/1", old_config({}));
+    add_partition("t", old_config({{"cleanup.policy", "compact"}}));
+    await_conversion();
     expect_reported("cleanup.policy", "delete");
     EXPECT_THAT(world_.retentions_ms(), ::testing::ElementsAre(0));
 }
@@ -147,7 +145,8 @@ TEST_F(TopicUpdaterTest, AnUpgradeEndsTheFormerDefaultRotationAndCorrectsStaleQu
     expect_reported("walrus.leader.rotation", "replicas");
     expect_reported("walrus.ack.quorum", "3");
 
-    upgrade();
+    world_.max_cluster_version = cluster::kMaxClusterVersion;
+    restart_with({});
     expect_reported("walrus.leader.rotation", "off");
     expect_reported("walrus.ack.quorum", "2");
     EXPECT_EQ(cluster::leader_rotation(partition("own")->config),
@@ -155,11 +154,10 @@ TEST_F(TopicUpdaterTest, AnUpgradeEndsTheFormerDefaultRotationAndCorrectsStaleQu
 }
 
 TEST_F(TopicUpdaterTest, OrphansStayHiddenUntilTheTopicGrowsOverThem) {
-    start_old_cluster();
-    add_partition("t", {});
-    add_partition("t/3", {});
+    world_.make(3);
+    for (const char* name : {"t/3", "t"}) add_partition(name, old_config({}));
+    await_conversion();
     const cluster::TopicId orphan = world_.state().find_topic("t/3")->id;
-    upgrade();
     EXPECT_THAT(warnings(), ::testing::HasSubstr("add-partitions t --partitions 4"));
     ASSERT_TRUE(world_.change(1, "t", {.partitions = 3}));
     EXPECT_EQ(world_.visible(1), 3);
@@ -167,6 +165,32 @@ TEST_F(TopicUpdaterTest, OrphansStayHiddenUntilTheTopicGrowsOverThem) {
     EXPECT_EQ(world_.visible(1), 4);
     EXPECT_EQ(world_.state().find_topic("t/3")->id, orphan);
     EXPECT_EQ(warnings(), "");
+}
+
+TEST_F(TopicUpdaterTest, APendingChangeOfAnEarlierReleaseIsFinishedBeforeTheConversion) {
+    world_.make(3);
+    add_partition("t/1", old_config({{"retention.ms", "9000000"}}));
+    cluster::TopicConfig changed = old_config({{"retention.ms", "5000000"}});
+    changed.settings["/pending"] = "2 5 0 0";  // From 2 to 5 partitions, and all are outdated.
+    add_partition("t", changed);
+    ASSERT_FALSE(is_converted());
+    EXPECT_TRUE(world_.change(2, "t", {.partitions = 6}));
+    EXPECT_EQ(world_.visible(2), 6);
+    EXPECT_THAT(world_.retentions_ms(), ::testing::ElementsAre(5'000'000));
+    EXPECT_EQ(warnings(), "");
+}
+
+TEST_F(TopicUpdaterTest, AChangeOfItsConfigConvertsATopicThatTheControllerCannotConvert) {
+    add_unconvertible_topic();
+    ASSERT_TRUE(world_.configure(1, "t", {{"segment.index.bytes", "", true}}));
+    EXPECT_TRUE(is_converted());
+    EXPECT_THAT(world_.retentions_ms(), ::testing::ElementsAre(604'800'000));
+}
+
+TEST_F(TopicUpdaterTest, ATopicThatTheControllerCannotConvertCanBeDeleted) {
+    add_unconvertible_topic();
+    EXPECT_TRUE(world_.drop(1, "t"));
+    EXPECT_TRUE(world_.member(1).state().data().topics.empty());
 }
 
 TEST_F(TopicUpdaterTest, ACreationThatLacksBrokersIsReportedAndFinishesWhenTheyReturn) {

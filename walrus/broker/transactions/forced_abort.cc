@@ -36,14 +36,6 @@ StoredTransaction stored_transaction(const Core& core, cluster::ProducerId produ
 void decide_abort(Core& core, const ForcedAbort& abort, StoredTransaction stored,
                   const AbortDone& done) {
     const std::string& name = stored.name;
-    if (core.state().cluster_version() < cluster::kClusterVersion2) {
-        log(LogLevel::kWarn,
-            fmt::format("cannot abort the transaction of transactional id '{}': this requires "
-                        "cluster version 2; finish the rolling upgrade, or wait for the "
-                        "transaction's timeout",
-                        name));
-        return done(ErrorCode::kUnsupportedVersion);
-    }
     stored.transaction.fence();
     cluster::SetNotes command{
         {{transaction_note(name), encode(stored.transaction), stored.version}}};

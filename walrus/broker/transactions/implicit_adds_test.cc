@@ -10,10 +10,7 @@ class ImplicitAddsTest : public TransactionalWorld {
 protected:
     using Pending = std::optional<AppendOutcome>;
 
-    ImplicitAddsTest() {
-        make("t");
-        EXPECT_TRUE(world_.run_until([&] { return coordinator().has_transaction_version_2(); }));
-    }
+    ImplicitAddsTest() { make("t"); }
 
     // Sends one record, without waiting for the outcome.
     const Pending& send(const Transactor& who, std::int32_t sequence, const std::string& value,

@@ -42,10 +42,8 @@ public:
         for (auto& [leader, led] : by_leader) {
             if (leader == cluster::kNobody)
                 retry(std::move(led));
-            else if (core_.state().cluster_version() >= cluster::kClusterVersion8)
-                send(leader, std::move(led));
             else
-                for (const cluster::TopicId id : led) send(leader, {id});
+                send(leader, std::move(led));
         }
         if (deleted > 0 && !is_stopped()) on_written_(deleted);
     }

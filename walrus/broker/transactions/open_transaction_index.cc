@@ -34,11 +34,6 @@ std::vector<std::string> OpenTransactionIndex::names_after(const cluster::Cluste
 std::optional<cluster::Note> OpenTransactionIndex::change_for(const cluster::ClusterState& state,
                                                               const std::string& name,
                                                               bool is_unfinished) {
-    if (state.cluster_version() < cluster::kClusterVersion3) {
-        // The command may still be in flight when the cluster version is raised.
-        if (is_unfinished) missing_.insert(name);
-        return std::nullopt;
-    }
     if (has_index_entry(state, name) == is_unfinished) return std::nullopt;
     return cluster::Note{open_transaction_note(name), is_unfinished ? "open" : ""};
 }
@@ -53,9 +48,7 @@ void OpenTransactionIndex::update(const cluster::ClusterState& state, const std:
 
 std::optional<cluster::Note> OpenTransactionIndex::completion(
     const cluster::ClusterState& state) const {
-    if (state.cluster_version() < cluster::kClusterVersion3 || !missing_.empty() ||
-        is_complete(state))
-        return std::nullopt;
+    if (!missing_.empty() || is_complete(state)) return std::nullopt;
     return cluster::Note{kOpenTransactionsIndexedNote, "complete"};
 }
 

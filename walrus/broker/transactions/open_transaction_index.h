@@ -1,9 +1,9 @@
 // OpenTransactionIndex: metadata entries that name the unfinished transactions, so that a new
 // coordinator finds them without reading every transactional id.
 //
-// The entries are written from cluster version 3 on, in the command that begins or finishes the
-// transaction.  The index is used only after a coordinator has declared it complete, which it does
-// when the last transaction from before that version has ended or has got its entry.
+// The entries are written in the command that begins or finishes the transaction.  The index is
+// used only after a coordinator has declared it complete, which it does when the last transaction
+// from before cluster version 3 has ended or has got its entry.
 #pragma once
 
 #include <optional>
@@ -26,8 +26,8 @@ public:
                                                 std::string_view after, std::size_t limit);
 
     // Returns the change to store together with the id's next state, if one is needed.
-    std::optional<cluster::Note> change_for(const cluster::ClusterState& state,
-                                            const std::string& name, bool is_unfinished);
+    static std::optional<cluster::Note> change_for(const cluster::ClusterState& state,
+                                                   const std::string& name, bool is_unfinished);
     // Records the id's state after it was loaded or stored.
     void update(const cluster::ClusterState& state, const std::string& name, bool is_unfinished);
 
@@ -36,7 +36,7 @@ public:
     std::optional<cluster::Note> completion(const cluster::ClusterState& state) const;
 
 private:
-    // The ids whose transaction is unfinished without an entry, or is about to be.
+    // The ids whose transaction is unfinished without an entry.
     std::set<std::string> missing_;
 };
 

@@ -11,10 +11,7 @@ protected:
     // More than two slices of the coordinator.
     static constexpr std::uint64_t kMany = 600;
 
-    explicit OpenTransactionsTest(bool holds_cluster_version = false)
-        : TransactionalWorld({}, holds_cluster_version) {
-        make("a");
-    }
+    OpenTransactionsTest() { make("a"); }
 
     const cluster::ClusterState& state() { return world_.member(world_.controller()).state(); }
     Texts indexed() { return OpenTransactionIndex::names_after(state(), "", 2 * kMany); }
@@ -63,17 +60,15 @@ TEST_F(OpenTransactionsTest, AForcedAbortIsNoticedBesideManyOpenTransactions) {
         [&] { return coordinator().describe("zzz").value().state == "CompleteAbort"; }, 2'000));
 }
 
-class OpenTransactionsBeforeUpgradeTest : public OpenTransactionsTest {
-protected:
-    OpenTransactionsBeforeUpgradeTest() : OpenTransactionsTest(true) {}
-};
-
-TEST_F(OpenTransactionsBeforeUpgradeTest, TheIndexIsNotUsedWhileAnOlderTransactionIsMissing) {
+TEST_F(OpenTransactionsTest, TheIndexIsNotUsedWhileAnOlderTransactionIsMissing) {
     const Transactor old = init("old");
     write(old, "a", "1");
     world_.member(world_.controller())
-        .propose(cluster::SetNotes{{{"cluster/version", "current=3 target=3"}}},
+        .propose(cluster::SetNotes{{{std::string(kOpenTransactionNotes) + "old", ""},
+                                    {kOpenTransactionsIndexedNote, ""}}},
                  [](const auto&) {});
+    ASSERT_TRUE(world_.run_until([&] { return indexed().empty(); }));
+    coordinator().reset();
     world_.run_for(1'000);
     write(init("new"), "a", "2");
     EXPECT_EQ(indexed(), Texts{"new"});

@@ -11,9 +11,8 @@ protected:
     // An idle partition is checked about once a second, and expiry takes two checks.
     static constexpr std::uint64_t kSurelyExpiredMs = kProducerExpirationMs + 2'500;
 
-    explicit ProducerExpiryTest(bool holds_cluster_version = false)
-        : TransactionalWorld({.producer_id_expiration_ms = kProducerExpirationMs},
-                             holds_cluster_version) {
+    ProducerExpiryTest()
+        : TransactionalWorld({.producer_id_expiration_ms = kProducerExpirationMs}) {
         make("a");
     }
 
@@ -95,20 +94,6 @@ TEST_F(ProducerExpiryTest, APutAfterALongPauseIsNotDelayedByANewLeader) {
     write_idempotent(100, "2");
     move_leader();
     EXPECT_TRUE(world_.put(1, "a", "3"));
-}
-
-class ProducerExpiryBeforeUpgradeTest : public ProducerExpiryTest {
-protected:
-    ProducerExpiryBeforeUpgradeTest() : ProducerExpiryTest(true) {}
-};
-
-TEST_F(ProducerExpiryBeforeUpgradeTest, TheTableKeepsTheFormatThatOlderBrokersRead) {
-    write_idempotent(100, "1");
-    world_.run_for(kSurelyExpiredMs);
-    EXPECT_EQ(producers(), Ids{100});
-    const member::ClusterMember& leader = world_.member(world_.leader("a"));
-    const cluster::TopicId id = leader.state().find_topic("a")->id;
-    EXPECT_EQ(world_.host(leader.self().node, id).producers(id)->encode().front(), 1);
 }
 
 }  // namespace

@@ -97,7 +97,7 @@ ErrorCode Transaction::add(const Transactor& who, const Participants& more, std:
     if (is_decided()) return ErrorCode::kConcurrentTransactions;
     if (std::exchange(state, TransactionState::kOngoing) != TransactionState::kOngoing) {
         began_ms = wall_ms;
-        if (more.records_groups || mutant_on(Mutant::kNewFormatTooEarly)) groups.emplace();
+        groups.emplace();
     }
     asked_as = 0;  // It has heard the answer.
     add_sorted(partitions, more.partitions);

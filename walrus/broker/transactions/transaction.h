@@ -31,8 +31,6 @@ std::string_view transaction_state_name(TransactionState state);
 struct Participants {
     std::vector<cluster::TopicId> partitions = {};
     std::vector<std::string> groups = {};
-    // The cluster version allows a transaction that begins now to record its consumer groups.
-    bool records_groups = false;
 };
 
 struct Transaction {

@@ -94,7 +94,7 @@ void TransactionCoordinator::partition_changed(const cluster::Topic& partition) 
         if (found == active_.end() || found->second.version > segment->version) continue;
         const auto rule = [this, id = partition.id](Transaction& transaction, cluster::ProducerId) {
             if (transaction.state == TransactionState::kOngoing && transaction.has(id))
-                has_transaction_version_2() ? transaction.time_out() : transaction.fence();
+                transaction.time_out();
             return ErrorCode::kNone;
         };
         if (found->second.stored.state == TransactionState::kOngoing) submit(name, {.rule = rule});
@@ -336,7 +336,7 @@ void TransactionCoordinator::allocate_producer(const std::string& name) {
                         "(max_transactional_ids is {}) that use {} of {} bytes, and all of them "
                         "have open transactions; the client retries until one ends",
                         name, ids_.count(), core_.options.max_transactional_ids, ids_.bytes(),
-                        ids_.limit_bytes(core_.state())));
+                        ids_.max_bytes(core_.state())));
     core_.loop.post(scope_.guard([this, name] {
         active_.at(name).is_busy = false;
         respond(name, ErrorCode::kCoordinatorNotAvailable);
@@ -390,7 +390,7 @@ void TransactionCoordinator::store(const std::string& name, Transaction next,
             command.notes.push_back({producer_note(before.stored.producer), ""});
         command.notes.push_back({producer_note(next.producer), name});
     }
-    if (auto change = open_index_.change_for(core_.state(), name, next.is_unfinished()))
+    if (auto change = OpenTransactionIndex::change_for(core_.state(), name, next.is_unfinished()))
         command.notes.push_back(*std::move(change));
     auto on_result = [this, name, next = std::move(next),
                       then = std::move(then)](const Applied& result) {
@@ -516,7 +516,7 @@ void TransactionCoordinator::check_timeouts(const std::string& name) {
                 fmt::format("aborting the transaction of transactional id '{}' (producer id {}): "
                             "it has been open for longer than its transaction.timeout.ms of {}",
                             name, transaction.producer, transaction.timeout_ms));
-        has_transaction_version_2() ? transaction.time_out() : transaction.fence();
+        transaction.time_out();
         return ErrorCode::kNone;
     };
     submit(name, {.rule = rule});

@@ -55,8 +55,6 @@ public:
 
     // --- transaction.version 2 (KIP-890) ---
 
-    // Returns true if every broker adds partitions to transactions on behalf of producers.
-    bool has_transaction_version_2() const;
     // Like end(), but `done` receives a new producer epoch for the next transaction.
     void end_epoch(const Transactor& who, bool commits, Done done);
     // Like add(), for a broker that has received a producer's first batches for these partitions.

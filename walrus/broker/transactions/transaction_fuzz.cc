@@ -33,8 +33,8 @@ public:
             case 0: init(who, flag); break;
             case 1: init(who, flag, false); break;
             case 2:
-            case 3: add(who, {.partitions = {partition}, .records_groups = flag}); break;
-            case 4: add(who, {.groups = {flag ? "g" : "h"}, .records_groups = true}); break;
+            case 3: add(who, {.partitions = {partition}}); break;
+            case 4: add(who, {.groups = {flag ? "g" : "h"}}); break;
             case 5: add_offset(who, flag ? "g" : "h", partition); break;
             case 6:
             case 7: append(who, partition); break;
@@ -111,17 +111,14 @@ private:
     void add(const Transactor& who, const Participants& more) {
         const bool begins = !state_.is_unfinished();
         if (!request(who, [&] { return state_.add(who, more, now_ms_); })) return;
-        if (begins) {
-            ++transaction_;
-            checks_groups_ = more.records_groups;
-        }
+        if (begins) ++transaction_;
         groups_.insert(more.groups.begin(), more.groups.end());
     }
 
     void add_offset(const Transactor& who, const std::string& group, cluster::TopicId partition) {
         const cluster::CursorCommit commit{partition, group, now_ms_, Offset{now_ms_}};
         if (!request(who, [&] { return state_.add_offsets(who, {commit}); })) return;
-        WALRUS_ASSERT(!checks_groups_ || groups_.contains(group));
+        WALRUS_ASSERT(groups_.contains(group));
         offsets_.insert_or_assign({group, partition}, commit);
     }
 
@@ -212,7 +209,6 @@ private:
 
     // The current transaction.
     std::uint64_t transaction_ = 0;
-    bool checks_groups_ = false;
     std::set<std::string> groups_;
     std::map<std::pair<std::string, cluster::TopicId>, cluster::CursorCommit> offsets_;
     std::set<cluster::TopicId> marked_;

@@ -47,8 +47,6 @@ void TransactionCoordinator::add_group(const Transactor& who, const std::string&
 }
 
 void TransactionCoordinator::add_participants(const Transactor& who, Participants more, Done done) {
-    more.records_groups =
-        core_.member != nullptr && core_.state().cluster_version() >= cluster::kClusterVersion2;
     auto rule = [this, who, more = std::move(more)](Transaction& transaction, cluster::ProducerId) {
         return transaction.add(who, more, core_.loop.wall_ms());
     };
@@ -89,10 +87,7 @@ void TransactionCoordinator::add_offsets(const Transactor& who, const std::strin
         for (cluster::CursorCommit& commit : commits)
             commit.generation = core_.state().applied_index();
         if (adds_group) {
-            const Participants more{
-                .groups = {group},
-                .records_groups = core_.state().cluster_version() >= cluster::kClusterVersion2};
-            const ErrorCode error = transaction.add(who, more, core_.loop.wall_ms());
+            const ErrorCode error = transaction.add(who, {.groups = {group}}, core_.loop.wall_ms());
             if (error != ErrorCode::kNone) return error;
         }
         return transaction.add_offsets(who, commits);
@@ -106,10 +101,6 @@ void TransactionCoordinator::end(const Transactor& who, bool commits, Done done)
         return transaction.end(who, commits);
     };
     submit(who.name, {.rule = rule, .done = std::move(done), .commits = commits});
-}
-
-bool TransactionCoordinator::has_transaction_version_2() const {
-    return core_.has_transaction_version_2();
 }
 
 void TransactionCoordinator::end_epoch(const Transactor& who, bool commits, Done done) {

@@ -33,8 +33,7 @@ TransactionStats TransactionCoordinator::stats() const {
     stats.id_limit_bytes = core_.options.transactional_id_bytes;
     if (core_.member == nullptr) return stats;
     // The ids' share of the metadata is known only when all of them are counted.
-    stats.id_limit_bytes =
-        ids_.is_loaded() ? ids_.limit_bytes(core_.state()) : ids_.max_bytes(core_.state());
+    stats.id_limit_bytes = ids_.max_bytes(core_.state());
     return stats;
 }
 

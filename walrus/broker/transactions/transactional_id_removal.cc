@@ -56,7 +56,7 @@ void TransactionCoordinator::end_removal(const std::vector<TransactionalIds::Rem
                         "evicted {} ids since it started",
                         removal.name, (wall_ms - removal.candidate.last_used_ms) / 1000,
                         ids_.count(), core_.options.max_transactional_ids, ids_.bytes(),
-                        ids_.limit_bytes(core_.state()), counters_.evictions));
+                        ids_.max_bytes(core_.state()), counters_.evictions));
     }
     is_removing_ = false;
     start_removal();

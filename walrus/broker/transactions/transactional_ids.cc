@@ -14,12 +14,6 @@ namespace {
 
 // The rest of the transactions' budget is for the partitions and offsets of open transactions.
 constexpr std::uint64_t kMaxIdBytes = cluster::kTransactionNotesBudgetBytes / 8 * 7;
-// The next three apply below cluster version 3, where all metadata entries share one budget.
-constexpr std::uint64_t kMaxSharedIdBytes = cluster::kMaxNotesBytes / 2;
-// Eviction keeps this much of the metadata free for consumer groups and transactions to grow.
-constexpr std::uint64_t kFreeBytes = 4 << 20;
-// Other metadata entries cannot push the limit below this size.
-constexpr std::uint64_t kMinLimitBytes = 1 << 20;
 // The ids of one slice must fit into a command, which has 128 KiB with the smallest WAL files.
 constexpr std::uint64_t kIdSliceBytes = 64 << 10;
 
@@ -71,9 +65,7 @@ void TransactionalIds::removed(std::string_view name, cluster::ProducerId produc
 }
 
 std::uint64_t TransactionalIds::max_bytes(const cluster::ClusterState& state) const {
-    const bool has_own_budget = state.cluster_version() >= cluster::kClusterVersion3;
-    return std::min({max_bytes_, has_own_budget ? kMaxIdBytes : kMaxSharedIdBytes,
-                     cluster::metadata_limit_bytes(state.data()) / 4});
+    return std::min({max_bytes_, kMaxIdBytes, cluster::metadata_limit_bytes(state.data()) / 4});
 }
 
 // The ids' bytes and the overhead of their two entries each get a quarter of the metadata limit.
@@ -83,15 +75,8 @@ std::uint64_t TransactionalIds::max_count(const cluster::ClusterState& state) co
                                   (2 * cluster::kEntryOverheadBytes));
 }
 
-std::uint64_t TransactionalIds::limit_bytes(const cluster::ClusterState& state) const {
-    if (state.cluster_version() >= cluster::kClusterVersion3) return max_bytes(state);
-    const std::uint64_t other_bytes = minus_or_zero(state.data().notes_bytes, bytes_);
-    const std::uint64_t left = minus_or_zero(cluster::kMaxNotesBytes - kFreeBytes, other_bytes);
-    return std::min(max_bytes(state), std::max(left, kMinLimitBytes));
-}
-
 bool TransactionalIds::request_space(const cluster::ClusterState& state) {
-    if (!is_loaded() || (count_ < max_count(state) && bytes_ < limit_bytes(state))) return true;
+    if (!is_loaded() || (count_ < max_count(state) && bytes_ < max_bytes(state))) return true;
     needs_space_ = true;
     return false;
 }
@@ -106,7 +91,7 @@ std::uint64_t TransactionalIds::target_count(const cluster::ClusterState& state)
 
 // Eviction starts below the limit, so that a request for a new id seldom has to wait for it.
 std::uint64_t TransactionalIds::target_bytes(const cluster::ClusterState& state) const {
-    const std::uint64_t limit = limit_bytes(state);
+    const std::uint64_t limit = max_bytes(state);
     return limit - limit / 32;
 }
 

@@ -55,11 +55,8 @@ public:
     // Excludes the partitions and offsets of unfinished transactions, so that a few large
     // transactions cannot displace the ids of other applications.
     std::uint64_t bytes() const { return bytes_; }
-    // Returns `max_bytes`, or less if the cluster version allows less.
+    // Returns `max_bytes`, or less if the limits of the metadata allow less.
     std::uint64_t max_bytes(const cluster::ClusterState& state) const;
-    // Returns max_bytes(), or less if the other metadata entries leave less space than that, which
-    // they can only below cluster version 3.
-    std::uint64_t limit_bytes(const cluster::ClusterState& state) const;
     // Returns true if another id may be added.  Otherwise take_removable() makes space for it.
     bool request_space(const cluster::ClusterState& state);
 

@@ -194,22 +194,6 @@ TEST_F(FullOfOpenTransactionsTest, ANewIdIsRejectedUntilATransactionEnds) {
     EXPECT_EQ(ask(next, init_next), ErrorCode::kNone);
 }
 
-TEST(TransactionalIds, TheLimitShrinksWhenConsumerGroupsNeedTheSpace) {
-    const TransactionalIds ids(kExpirationMs, 1'000'000, 512 << 20);
-    cluster::ClusterState state;
-    EXPECT_EQ(ids.limit_bytes(state), 32U << 20);
-    for (cluster::Index index = 1; index <= 80; ++index) {
-        const std::string name = group_note(std::to_string(index));
-        const cluster::SetNotes group{{{name, std::string((512 << 10) - name.size(), 'g')}}};
-        ASSERT_TRUE(state.apply(index, cluster::Command{.body = group}).applied());
-    }
-    EXPECT_EQ(ids.limit_bytes(state), 20U << 20);
-    const cluster::SetNotes raise = cluster::set_version_state(
-        {.current = cluster::kClusterVersion3, .target = cluster::kClusterVersion3});
-    ASSERT_TRUE(state.apply(81, cluster::Command{.body = raise}).applied());
-    EXPECT_EQ(ids.limit_bytes(state), 512U << 20);
-}
-
 TEST(TransactionalIds, AnIdThatIsCreatedDuringLoadingIsCountedOnce) {
     TransactionalIds ids(kExpirationMs, 1'000'000, 512 << 20);
     cluster::ClusterState state;

@@ -301,26 +301,6 @@ TEST_F(TransactionsTest, NoneIsHalfWhicheverNodeDiesWhileItEnds) {
     }
 }
 
-class TransactionsBeforeUpgradeTest : public TransactionalWorld {
-protected:
-    TransactionsBeforeUpgradeTest() : TransactionalWorld({}, true) { make("a"); }
-};
-
-TEST_F(TransactionsBeforeUpgradeTest, ClusterVersion1KeepsTheFormatThatOlderBrokersRead) {
-    const Transactor who = init("p");
-    write(who, "a", "1");
-    ASSERT_EQ(add_group(who, "added"), ErrorCode::kNone);
-    EXPECT_EQ(add_offset(who, "added at an older coordinator", "a", 1), ErrorCode::kNone);
-    EXPECT_EQ(world_.member(world_.controller()).state().note(transaction_note("p")).text[0], 1);
-
-    std::optional<ErrorCode> error;
-    world_[world_.leader("a")].transactions()->abort_in_partition(
-        who, {"a", 0}, [&](ErrorCode result) { error = result; });
-    ASSERT_TRUE(world_.run_until([&] { return error.has_value(); }));
-    EXPECT_EQ(error, ErrorCode::kUnsupportedVersion);
-    EXPECT_EQ(end(who, true), ErrorCode::kNone);
-}
-
 TEST(Transaction, AnInitThatIsSentAgainGetsTheSameEpoch) {
     Transaction kept{.producer = 5, .epoch = 3};
     for (int i = 0; i < 2; ++i) {

@@ -103,7 +103,7 @@ MemberIdentity ClusterMember::identity() const {
 }
 
 cluster::NodeId ClusterMember::controller() const {
-    return impl_->raft_->raft().leader();
+    return impl_->state_.is_served() ? impl_->raft_->raft().leader() : cluster::kNobody;
 }
 
 const cluster::ProducerBudget* ClusterMember::producer_budget() const {

@@ -94,7 +94,8 @@ struct MemberOptions {
     bool is_new = false;  // The cluster was made for this run, on an empty disk (claims.h).
     // The highest cluster version that this broker supports.  Only tests change it.
     cluster::ClusterVersion max_cluster_version = cluster::kMaxClusterVersion;
-    // The cluster version is not raised while this broker runs.  A new cluster starts at version 1.
+    // The cluster version is not raised while this broker runs.  A new cluster and older data
+    // still get `max_cluster_version`.
     bool hold_cluster_version = false;
     ShardOptions shards = {};
     ScrubOptions scrub = {};

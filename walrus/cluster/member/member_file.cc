@@ -45,8 +45,7 @@ std::vector<std::uint64_t> MemberFile::former_clusters() const {
 }
 
 std::string encode(const MemberFile& file) {
-    const bool is_old = file.cluster_version == cluster::kClusterVersion1;
-    std::uint8_t version = is_old ? kFileVersionOfClusterVersion1 : kFileVersionWithoutShards;
+    std::uint8_t version = kFileVersionWithoutShards;
     if (!file.shard_disks.empty()) version = kFileVersionWithShards;
     if (!file.recoveries.empty()) version = kFileVersionWithRecoveries;
     if (file.placement) version = kFileVersion;

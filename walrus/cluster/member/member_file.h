@@ -6,12 +6,11 @@
 //   has placement u8 | partitions u32 | partitions x (id u64 | store u32 | former stores u32 |
 //   former stores x (store u32 | last segment u64)) | CRC-32C of all before u32
 //
-// Versions 1 to 4 have no cluster version.  Version 4 is written for cluster version 1, so that the
-// broker can be rolled back, and version 5 for any higher one.  Version 6 adds the list of
-// shards and version 7 that of recoveries.  Each is written only if its list is not empty.  Version
-// 8 adds the placement, and is written only by a broker that records one.  A build that does not
-// know the file's version does not open the directory.  Little-endian.  The file is replaced as a
-// whole: temporary name, sync, rename, sync of the directory.
+// Versions 1 to 4 have no cluster version, and are only read.  Version 6 adds the list of shards
+// and version 7 that of recoveries.  Each is written only if its list is not empty.  Version 8 adds
+// the placement, and is written only by a broker that records one.  A build that does not know the
+// file's version does not open the directory.  Little-endian.  The file is replaced as a whole:
+// temporary name, sync, rename, sync of the directory.
 #pragma once
 
 #include <cstdint>
@@ -56,7 +55,7 @@ struct MemberFile {
     std::vector<cluster::DiskId> shard_disks = {};
     // The cluster's new number after each recovery from a lost majority.
     std::vector<std::uint64_t> recoveries = {};
-    // A broker with several stores records this from cluster version 5 on.  A partition that is not
+    // A broker with several stores records this.  A partition that is not
     // listed has replicas only in store 0.
     std::optional<std::vector<StoredPlacement>> placement = {};
     bool of_older_build = false;  // Not stored.  An older build may open it.

@@ -69,6 +69,7 @@ void ClusterMember::Impl::stop_listening() {
 Status ClusterMember::Impl::open(MemberFile file) {
     file_ = std::move(file);
     was_alone_at_start_ = file_.peers.empty();
+    has_old_file_ = file_.cluster_version < cluster::kMinServedVersion;
     while (boot_ == 0) boot_ = options_.random->next();
     WALRUS_RETURN_IF_ERROR(open_hosts());
     make_scrubber();
@@ -84,6 +85,8 @@ Status ClusterMember::Impl::open(MemberFile file) {
                 (*wake_)();
             },
         .claimed = [this](const net::PeerClaim& claim) { claimed(claim); },
+        .max_cluster_version = static_cast<std::uint8_t>(options_.max_cluster_version),
+        .accepts = std::bind_front(&Impl::accepts_peer, this),
     });
     start_timer();
     (*wake_)();
@@ -142,7 +145,7 @@ void ClusterMember::Impl::make_shards() {
         .boot = boot_,
         .propose_once =
             [this](cluster::CommandBody body) {
-                proposals_->propose_once(raft_->raft(), std::move(body));
+                if (state_.is_served()) proposals_->propose_once(raft_->raft(), std::move(body));
             },
         .receive =
             [this](net::PeerId from, const Payload& frame) {
@@ -280,10 +283,9 @@ void ClusterMember::Impl::tick() {
     const std::uint64_t now = loop_.now_ms();
     const std::uint64_t wall_ms = calendar_.at(loop_.wall_ms(), now);
     space_monitor_->tick();
-    const bool is_responsive = shards_->tick(wall_ms);
+    shards_->tick(wall_ms);
     if (!running()) return;
-    // Below cluster version 5, a broker can report a stalled shard only by falling silent.
-    if (is_responsive || state_.cluster_version() >= cluster::kClusterVersion5) tick_cores(wall_ms);
+    tick_cores(wall_ms);
     proposals_->tick(now, raft_->raft());
     calls_->tick(now);
     for (const auto& [id, node] : state_.data().nodes)
@@ -353,12 +355,15 @@ Status ClusterMember::Impl::work(SegmentEffects& effects) {
         if (raft_->unsynced() && !raft_is_delayed_) WALRUS_RETURN_IF_ERROR(raft_->flush());
         segments_->flush();
     }
-    if (raft_->admit_proposals() && proposals_->make(raft_->raft())) (*wake_)();
+    // A command must not precede the conversion in the log, where it would have its older meaning.
+    if (raft_->admit_proposals() && state_.is_served() && proposals_->make(raft_->raft()))
+        (*wake_)();
     do {
         WALRUS_RETURN_IF_ERROR(raft_->work());
         notice_leader();
         WALRUS_RETURN_IF_ERROR(segments_->work(effects));
         for (cluster::CommandBody& body : effects.proposals) {
+            if (!state_.is_served()) break;
             tell_of_loss(state_, body);
             proposals_->propose_once(raft_->raft(), std::move(body));
         }
@@ -372,6 +377,11 @@ Status ClusterMember::Impl::work(SegmentEffects& effects) {
 }
 
 void ClusterMember::Impl::notice_leader() {
+    if (!state_.is_served()) return propose_first_version();
+    if (awaits_version_) {
+        register_self();
+        (*wake_)();
+    }
     const raft::Raft& raft = raft_->raft();
     if (raft_->leads() != leads_) {
         leads_ = !leads_;
@@ -422,6 +432,8 @@ void ClusterMember::Impl::fail(const Error& error) {
 
 void ClusterMember::Impl::receive(net::PeerId from, std::uint8_t channel, const Payload& frame) {
     if (!running()) return;
+    // The frame may carry the conversion, after which no older release must open this directory.
+    if (!exclude_older_releases()) return (*wake_)();
     if (channel == kSegmentsChannel) return shards_->receive(from, frame);
     Status status;
     switch (channel) {

@@ -90,8 +90,12 @@ private:
     void announce_metadata_limit();
     // Returns false, and logs the cause, if the command's entries would exceed the metadata limit.
     bool fits_into_memory(const cluster::CommandBody& body);
-    // Gives a new cluster the version that its first broker was created with, then registers.
-    void set_first_version();
+    // As the Raft leader, gives a new cluster or older data the version of the member file.
+    void propose_first_version();
+    // Makes the member file of older data require this release.  Returns true once that is durable.
+    bool exclude_older_releases();
+    // Returns true if a broker that supports versions up to `max_version` may be a peer.
+    bool accepts_peer(net::PeerId peer, cluster::ClusterVersion max_version);
     // Makes the member file require `version`.  Returns true once that is durable.
     bool require_in_file(cluster::ClusterVersion version);
     void fail(const Error& error);
@@ -142,8 +146,11 @@ private:
     std::uint64_t ticks_ = 0;
     bool closed_ = false;
     bool failed_ = false;
-    bool registered_ = false;   // This run, as far as applied here.
-    bool registering_ = false;  // Proposed.
+    bool registered_ = false;      // This run, as far as applied here.
+    bool registering_ = false;     // Proposed.
+    bool awaits_version_ = false;  // The registration waits until the state is served.
+    bool has_old_file_ = false;    // The member file on the disk is below kMinServedVersion.
+    std::uint64_t next_version_tick_ = 0;  // propose_first_version() does nothing before this tick.
     bool leads_ = false;
     raft::NodeId leader_ = raft::kNobody;
     raft::Term leader_term_ = 0;

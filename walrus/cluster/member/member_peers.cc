@@ -67,8 +67,8 @@ void ClusterMember::Impl::drop_departed() {
 void ClusterMember::Impl::notice_disks() {
     constexpr std::uint64_t kRetryTicks = 40;
     if (!running()) return;
-    // An older release cannot open a member file with a placement.
-    if (state_.cluster_version() >= cluster::kClusterVersion5) placement_->start_recording();
+    // Until the conversion, the directory stays readable for the release that wrote it.
+    if (state_.is_served()) placement_->start_recording();
     if (registered_) placement_->leave_offline_stores(state_);
     if (placement_->is_recorded() || file_busy_ || (file_failed_ && ticks_ % kRetryTicks != 0))
         return;

@@ -111,10 +111,6 @@ NodeId Operators::responsible(const Operation& operation) const {
 void Operators::ask(Operation operation, std::uint64_t timeout_ms, OperationCallback done) {
     if (is_scrub(operation.kind) && operation.node != parts_.self.node) {
         if (auto wrong = need_node(operation.node)) return done(*wrong);
-        if (parts_.state.cluster_version() < cluster::kClusterVersion5)
-            return done(Error{Errc::kBusy,
-                              "scrubbing another broker requires cluster version 5; finish the "
-                              "upgrade, or send the request to that broker's own admin listener"});
     }
     auto asked = std::make_shared<Asked>();
     asked->operation = std::move(operation);
@@ -151,14 +147,6 @@ void Operators::answered(const std::shared_ptr<Asked>& asked, Result<std::string
         asked->sent_to = cluster::kNobody;  // To another one, at the next tick.
         return;
     }
-    if (!answer && answer.error().code == Errc::kUnsupported &&
-        asked->operation.kind == OperationKind::kUncleanSeal)
-        answer = Error{Errc::kInvalidArgument,
-                       fmt::format("cannot seal partition {}: the controller, broker {}, runs an "
-                                   "earlier release that discards the records of all brokers that "
-                                   "are down; run `walrus-cli cluster transfer --controller --to "
-                                   "ID` with an upgraded broker first",
-                                   asked->operation.topic, asked->sent_to)};
     std::exchange(asked->done, nullptr)(std::move(answer));
 }
 

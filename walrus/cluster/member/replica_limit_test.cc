@@ -12,7 +12,6 @@ namespace {
 
 class MemberReplicaLimitTest : public ::testing::Test {
 protected:
-    // Below cluster version 3 the ring sets the limit, which is 218.
     MemberReplicaLimitTest() {
         members_.defaults().max_segment_replicas = 400;
         members_.defaults().ring_size_bytes = 64 << 10;
@@ -40,7 +39,6 @@ protected:
 
 // Each restart fences more empty segments than the reserve above the limit can hold.
 TEST_F(MemberReplicaLimitTest, RestartsAtTheLimitKeepEveryPartitionReadable) {
-    members_.defaults().max_cluster_version = cluster::kClusterVersion2;
     ASSERT_TRUE(members_.make_cluster({1}));
     std::vector<cluster::TopicId> topics;
     topics.reserve(121);

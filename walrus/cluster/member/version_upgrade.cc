@@ -34,15 +34,7 @@ void VersionUpgrade::tick(bool is_controller) {
 
 void VersionUpgrade::propose(cluster::SetNotes command) {
     proposing_ = true;
-    parts_.propose(std::move(command), [this](const Result<cluster::CommandResult>& result) {
-        proposing_ = false;
-        if (!result || result->outcome != cluster::Outcome::kLimit) return;
-        if (std::exchange(logged_rejection_, true)) return;
-        log(LogLevel::kWarn,
-            fmt::format("cannot raise the cluster version: the metadata store has reached its "
-                        "limit of {} bytes; delete consumer groups that are no longer used",
-                        cluster::kMaxNotesBytes));
-    });
+    parts_.propose(std::move(command), [this](const auto&) { proposing_ = false; });
 }
 
 void VersionUpgrade::log_change(const cluster::VersionState& state) {

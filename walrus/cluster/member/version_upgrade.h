@@ -39,7 +39,6 @@ private:
 
     const Parts parts_;
     bool proposing_ = false;
-    bool logged_rejection_ = false;
     cluster::ClusterVersion logged_version_ = 0;
 };
 

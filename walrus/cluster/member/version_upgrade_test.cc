@@ -1,9 +1,10 @@
-// Raising the cluster version.  A broker whose highest version is 1 stands for an older release.
+// Raising the cluster version.  A broker whose highest version is 8 stands for the previous
+// release.
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include <string>
 
-#include "walrus/cluster/member/joining/first_member.h"
 #include "walrus/cluster/member/joining/join_message.h"
 #include "walrus/cluster/member/member_file.h"
 #include "walrus/cluster/member/test_members.h"
@@ -14,8 +15,8 @@ namespace {
 
 class VersionUpgradeTest : public ::testing::Test {
 protected:
-    void make_cluster_of_version_1() {
-        members_.defaults().max_cluster_version = 1;
+    void make_cluster_of_version_8() {
+        members_.defaults().max_cluster_version = 8;
         ASSERT_TRUE(members_.make_cluster({1, 2, 3}));
     }
 
@@ -49,11 +50,32 @@ protected:
         return read_member_file(*options.env, options.directory).value()->cluster_version;
     }
 
+    // Stops all brokers with their data at version 6.  Returns the controller, which has begun the
+    // conversion in its own log and must not start again before the others.
+    cluster::NodeId stop_at_version_6() {
+        const cluster::NodeId controller = members_[1].controller();
+        members_.network().set_delay_ms(20);
+        members_[controller].propose(
+            cluster::set_version_state({6, 6, true, state_at(1).entry_version}),
+            [](const auto&) {});
+        EXPECT_TRUE(members_.run_until([&] { return state_at(controller).current == 6; }));
+        for (const cluster::NodeId id : {1U, 2U, 3U}) {
+            members_.kill(id);
+            const MemberOptions& options = members_.node(id).options;
+            MemberFile file = read_member_file(*options.env, options.directory).value().value();
+            file.cluster_version = 6;
+            EXPECT_TRUE(write_member_file(*options.env, options.directory, file));
+        }
+        members_.run_for(1'000);
+        return controller;
+    }
+
     std::uint64_t seed_ = testing::test_seed();
     TestMembers members_{seed_};
 };
 
 TEST_F(VersionUpgradeTest, ANewClusterHasTheHighestVersionBeforeItsFirstBrokerIsRegistered) {
+    members_.defaults().hold_cluster_version = true;
     ASSERT_TRUE(members_.bootstrap(1));
     ASSERT_TRUE(members_.start(1));
     ASSERT_TRUE(members_.run_until([&] { return members_[1].state().node(1) != nullptr; }));
@@ -61,97 +83,108 @@ TEST_F(VersionUpgradeTest, ANewClusterHasTheHighestVersionBeforeItsFirstBrokerIs
     EXPECT_LT(state_at(1).entry_version, members_[1].state().node(1)->version);
 }
 
-TEST_F(VersionUpgradeTest, AnOlderBuildRejectsARestoredClusterWhoseVersionIsHeld) {
-    members_.defaults().max_cluster_version = 2;
-    ASSERT_TRUE(members_.make_cluster({1}));
-    ASSERT_EQ(members_[1].state().cluster_version(), 2U);
-    MemberOptions& options = members_.node(2).options;
-    options.max_cluster_version = cluster::kMaxClusterVersion;
-    options.hold_cluster_version = true;
-    ASSERT_TRUE(make_first_member(options, [&](cluster::ReplicaId) -> Result<FirstContent> {
-        return FirstContent{.metadata = members_[1].state().data()};
-    }));
-    ASSERT_EQ(required_by_file(2), 2U);
-    EXPECT_EQ(restart_with(2, 1).error().code, Errc::kUnsupported);
+TEST_F(VersionUpgradeTest, AMajorityConvertsOlderDataBeforeAnyBrokerRegisters) {
+    members_.defaults().hold_cluster_version = true;
+    ASSERT_TRUE(members_.make_cluster({1, 2, 3}));
+    const cluster::NodeId gone = stop_at_version_6();
+    const cluster::NodeId first = gone % 3 + 1;
+    const cluster::NodeId second = first % 3 + 1;
+    ASSERT_TRUE(members_.start(first));
+    members_.run_for(10'000);
+    EXPECT_EQ(required_by_file(first), 6U) << "a single broker can still be rolled back";
+
+    ASSERT_TRUE(members_.start(second));
+    const auto registration = [&] { return members_[first].state().node(first); };
+    ASSERT_TRUE(
+        members_.run_until([&] { return registration()->boot == members_[first].self().boot; }));
+    EXPECT_EQ(state_at(first).current, cluster::kMaxClusterVersion);
+    EXPECT_TRUE(state_at(first).held);
+    EXPECT_LT(state_at(first).entry_version, registration()->version);
+    for (const cluster::NodeId id : {first, second})
+        EXPECT_EQ(required_by_file(id), cluster::kMaxClusterVersion);
+
+    ASSERT_TRUE(members_.start(gone));
+    EXPECT_TRUE(members_.wait_for_live(3));
+    EXPECT_EQ(required_by_file(gone), cluster::kMaxClusterVersion);
 }
 
 TEST_F(VersionUpgradeTest, TheVersionIsRaisedOnlyAfterTheLastBrokerIsUpgraded) {
-    make_cluster_of_version_1();
+    make_cluster_of_version_8();
     for (const cluster::NodeId id : {1U, 2U}) {
-        ASSERT_TRUE(restart_with(id, 2));
+        ASSERT_TRUE(restart_with(id, 9));
         members_.run_for(10'000);
-        EXPECT_EQ(state_at(id).target, 1U);
-        EXPECT_EQ(required_by_file(id), 1U);
+        EXPECT_EQ(state_at(id).target, 8U);
+        EXPECT_EQ(required_by_file(id), 8U);
     }
-    ASSERT_TRUE(restart_with(3, 2));
-    ASSERT_TRUE(all_reach(2));
-    for (const cluster::NodeId id : {1U, 2U, 3U}) EXPECT_EQ(required_by_file(id), 2U);
-    EXPECT_EQ(restart_with(3, 1).error().code, Errc::kUnsupported);
-    EXPECT_TRUE(restart_with(3, 2));
+    ASSERT_TRUE(restart_with(3, 9));
+    ASSERT_TRUE(all_reach(9));
+    for (const cluster::NodeId id : {1U, 2U, 3U}) EXPECT_EQ(required_by_file(id), 9U);
+    EXPECT_EQ(restart_with(3, 8).error().code, Errc::kUnsupported);
+    EXPECT_TRUE(restart_with(3, 9));
 }
 
 TEST_F(VersionUpgradeTest, TheAnnouncementOfABrokerThatWasRolledBackDoesNotCount) {
-    make_cluster_of_version_1();
-    ASSERT_TRUE(restart_with(1, 2));
+    make_cluster_of_version_8();
+    ASSERT_TRUE(restart_with(1, 9));
     members_.run_for(10'000);
-    ASSERT_TRUE(restart_with(1, 1));
+    ASSERT_TRUE(restart_with(1, 8));
     members_.run_for(10'000);
-    ASSERT_TRUE(restart_with(2, 2));
-    ASSERT_TRUE(restart_with(3, 2));
+    ASSERT_TRUE(restart_with(2, 9));
+    ASSERT_TRUE(restart_with(3, 9));
     members_.run_for(10'000);
-    EXPECT_EQ(state_at(2).target, 1U);
+    EXPECT_EQ(state_at(2).target, 8U);
 }
 
 TEST_F(VersionUpgradeTest, ABrokerThatIsDownKeepsTheVersionFromRising) {
-    make_cluster_of_version_1();
-    ASSERT_TRUE(restart_with(1, 2));
+    make_cluster_of_version_8();
+    ASSERT_TRUE(restart_with(1, 9));
     members_.run_for(10'000);
     members_.kill(1);
-    ASSERT_TRUE(restart_with(2, 2));
-    ASSERT_TRUE(restart_with(3, 2));
+    ASSERT_TRUE(restart_with(2, 9));
+    ASSERT_TRUE(restart_with(3, 9));
     members_.run_for(10'000);
-    EXPECT_EQ(state_at(2).target, 1U);
-    EXPECT_TRUE(restart_with(1, 1));
+    EXPECT_EQ(state_at(2).target, 8U);
+    EXPECT_TRUE(restart_with(1, 8));
 }
 
 TEST_F(VersionUpgradeTest, AHeldVersionAllowsARollbackAndRisesWhenReleased) {
-    make_cluster_of_version_1();
+    make_cluster_of_version_8();
     set_held(true);
-    for (const cluster::NodeId id : {1U, 2U, 3U}) ASSERT_TRUE(restart_with(id, 2));
+    for (const cluster::NodeId id : {1U, 2U, 3U}) ASSERT_TRUE(restart_with(id, 9));
     members_.run_for(10'000);
-    ASSERT_TRUE(restart_with(2, 1));
-    ASSERT_TRUE(restart_with(2, 2));
+    ASSERT_TRUE(restart_with(2, 8));
+    ASSERT_TRUE(restart_with(2, 9));
     members_.run_for(10'000);
-    EXPECT_EQ(state_at(1).target, 1U);
+    EXPECT_EQ(state_at(1).target, 8U);
     set_held(false);
-    EXPECT_TRUE(all_reach(2));
+    EXPECT_TRUE(all_reach(9));
 }
 
 TEST_F(VersionUpgradeTest, OneBrokerHoldsTheVersionWithItsSetting) {
-    make_cluster_of_version_1();
+    make_cluster_of_version_8();
     members_.node(2).options.hold_cluster_version = true;
-    for (const cluster::NodeId id : {1U, 2U, 3U}) ASSERT_TRUE(restart_with(id, 2));
+    for (const cluster::NodeId id : {1U, 2U, 3U}) ASSERT_TRUE(restart_with(id, 9));
     members_.run_for(10'000);
-    EXPECT_EQ(state_at(1).target, 1U);
+    EXPECT_EQ(state_at(1).target, 8U);
     members_.node(2).options.hold_cluster_version = false;
-    ASSERT_TRUE(restart_with(2, 2));
-    EXPECT_TRUE(all_reach(2));
+    ASSERT_TRUE(restart_with(2, 9));
+    EXPECT_TRUE(all_reach(9));
 }
 
 TEST_F(VersionUpgradeTest, TheVersionRisesToWhatAllBrokersSupport) {
-    make_cluster_of_version_1();
-    ASSERT_TRUE(restart_with(1, 4));
-    ASSERT_TRUE(restart_with(2, 2));
-    ASSERT_TRUE(restart_with(3, 3));
-    ASSERT_TRUE(all_reach(2));
-    ASSERT_TRUE(restart_with(2, 4));
-    EXPECT_TRUE(all_reach(3));
+    make_cluster_of_version_8();
+    ASSERT_TRUE(restart_with(1, 11));
+    ASSERT_TRUE(restart_with(2, 9));
+    ASSERT_TRUE(restart_with(3, 10));
+    ASSERT_TRUE(all_reach(9));
+    ASSERT_TRUE(restart_with(2, 11));
+    EXPECT_TRUE(all_reach(10));
 }
 
 TEST_F(VersionUpgradeTest, AnOlderBrokerCannotJoinAfterTheVersionWasRaised) {
     ASSERT_TRUE(members_.make_cluster({1, 2, 3}));
     EXPECT_EQ(required_by_file(3), cluster::kMaxClusterVersion);
-    members_.defaults().max_cluster_version = 1;
+    members_.defaults().max_cluster_version = 8;
     const Status joined = members_.join(4, TestMembers::address_of(1));
     ASSERT_FALSE(joined);
     EXPECT_NE(joined.error().message.find("requires version " +
@@ -165,7 +198,7 @@ TEST_F(VersionUpgradeTest, NoBrokerEverRunsInAClusterWhoseVersionItDoesNotSuppor
     SeededRandom random(seed_);
     for (int round = 0; round < 12; ++round) {
         TestMembers members(random.next());
-        members.defaults().max_cluster_version = 1;
+        members.defaults().max_cluster_version = 8;
         ASSERT_TRUE(members.make_cluster({1, 2, 3}));
         const auto restart = [&](cluster::NodeId id, cluster::ClusterVersion max) {
             if (members.node(id).member != nullptr) members.cut_power(id);
@@ -173,19 +206,19 @@ TEST_F(VersionUpgradeTest, NoBrokerEverRunsInAClusterWhoseVersionItDoesNotSuppor
             return static_cast<bool>(members.start(id));
         };
         const auto state = [&] { return cluster::version_state(members[1].state().data()); };
-        for (const cluster::NodeId id : {1U, 2U, 3U}) ASSERT_TRUE(restart(id, 2));
-        ASSERT_TRUE(members.run_until([&] { return state().target == 2; }));
+        for (const cluster::NodeId id : {1U, 2U, 3U}) ASSERT_TRUE(restart(id, 9));
+        ASSERT_TRUE(members.run_until([&] { return state().target == 9; }));
         members.run_for(random.next() % 120);
         const cluster::NodeId victim = 2 + random.next() % 2;
-        if (restart(victim, 1)) {
+        if (restart(victim, 8)) {
             members.run_for(10'000);
-            ASSERT_EQ(state().target, 1U) << "round " << round;
+            ASSERT_EQ(state().target, 8U) << "round " << round;
             // The attempt was abandoned, so the other brokers can be rolled back, too.
-            ASSERT_TRUE(restart(1, 1));
-            ASSERT_TRUE(restart(1, 2));
+            ASSERT_TRUE(restart(1, 8));
+            ASSERT_TRUE(restart(1, 9));
         }
-        ASSERT_TRUE(restart(victim, 2));
-        ASSERT_TRUE(members.run_until([&] { return state().current == 2; }));
+        ASSERT_TRUE(restart(victim, 9));
+        ASSERT_TRUE(members.run_until([&] { return state().current == 9; }));
     }
 }
 
@@ -208,14 +241,25 @@ TEST(ClusterVersionFormatTest, KeysOfLaterBuildsAreIgnoredAndASnapshotKeepsTheVe
               3U);
 }
 
-TEST(ClusterVersionFormatTest, TheMemberFileKeepsVersion4UntilTheClusterVersionRises) {
+TEST(ClusterVersionFormatTest, TheConversionFitsIntoTheFullMetadataOfVersion1) {
+    cluster::ClusterState state;
+    const auto apply = [&](cluster::SetNotes command) {
+        return state.apply(state.applied_index() + 1, cluster::Command{.body = std::move(command)});
+    };
+    for (std::size_t size = 1 << 18; size > 0;)
+        if (!apply({{{fmt::format("group/{}", state.applied_index()), std::string(size, 'x')}}})
+                 .applied())
+            size /= 2;
+    ASSERT_EQ(apply(cluster::set_version_state({9, 9})).outcome, cluster::Outcome::kLimit);
+    EXPECT_TRUE(apply(cluster::convert_cluster({}, 9)).applied());
+    EXPECT_TRUE(state.is_served());
+}
+
+TEST(ClusterVersionFormatTest, TheMemberFileHasTheClusterVersion) {
     using namespace std::string_literals;
     const std::string body = "\2\0\5\0\0\0\0\0\0\0\2\0\0\0\0\0\0\0\0\0\0\0"s;
-    MemberFile file{.cluster = 5, .node = 2};
-    std::string bytes = encode(file);
-    EXPECT_EQ(bytes.substr(0, bytes.size() - 4), "WMBR\4" + body);
-    file.cluster_version = 2;
-    bytes = encode(file);
+    const MemberFile file{.cluster = 5, .node = 2, .cluster_version = 2};
+    const std::string bytes = encode(file);
     EXPECT_EQ(bytes.substr(0, bytes.size() - 4), "WMBR\5" + body + "\2\0\0\0"s);
     EXPECT_EQ(decode_member_file(bytes).value(), file);
 }

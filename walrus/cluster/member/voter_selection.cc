@@ -43,9 +43,7 @@ std::optional<raft::ConfChangeStep> VoterSelection::next_step(
     };
     if (ready.empty() && voters.size() <= 3 && std::ranges::none_of(voters, is_leaving))
         return std::nullopt;
-    // A controller of an earlier release promotes every learner, and would undo a demotion.
-    const std::size_t wanted =
-        state_.cluster_version() < cluster::kClusterVersion4 ? SIZE_MAX : wanted_voters();
+    const std::size_t wanted = wanted_voters();
     std::map<std::string_view, std::size_t> by_rack;
     const auto voters_in_rack = [&](NodeId id) -> std::size_t& {
         return by_rack[rack_of(state_.data(), id)];

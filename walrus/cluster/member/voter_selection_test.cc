@@ -13,10 +13,8 @@ using ::testing::UnorderedElementsAre;
 
 // Each letter of `racks` is the rack of one broker.  Broker 1 is the controller.
 struct Electorate {
-    Electorate(std::string_view racks, std::vector<cluster::NodeId> first_voters,
-               cluster::ClusterVersion version = cluster::kClusterVersion4)
+    Electorate(std::string_view racks, std::vector<cluster::NodeId> first_voters)
         : metadata(static_cast<cluster::NodeId>(racks.size())), voters(std::move(first_voters)) {
-        metadata.run(cluster::set_version_state({.current = version, .target = version}));
         for (cluster::NodeId id = 1; id <= racks.size(); ++id)
             metadata.run(cluster::announce_rack(id, racks.substr(id - 1, 1)));
     }
@@ -49,10 +47,6 @@ TEST(VoterSelectionTest, FiveVotersAreSpreadOverTheRacks) {
 
 TEST(VoterSelectionTest, OneLargeRackDoesNotGetTheMajority) {
     EXPECT_THAT(Electorate("aaabc", {1, 2, 3}).settle(), UnorderedElementsAre(1, 4, 5));
-}
-
-TEST(VoterSelectionTest, EveryBrokerVotesBeforeClusterVersion4) {
-    EXPECT_EQ(Electorate("aaaaaaa", {1}, cluster::kClusterVersion3).settle().size(), 7U);
 }
 
 TEST(VoterSelectionTest, AVoterIsReplacedOnlyAfterALongOutage) {

@@ -117,6 +117,10 @@ public:
     Index applied_index() const { return data_.applied_index; }
     // Formats and peer messages of a higher version must not be written (cluster_version.h).
     ClusterVersion cluster_version() const { return cluster_version_; }
+    bool has(Feature feature) const { return cluster_version_ >= first_version_of(feature); }
+    // Returns false for a new cluster until it has its version, for older data until its
+    // conversion, and while a broker replays the part of the log before either.
+    bool is_served() const { return cluster_version_ >= kMinServedVersion; }
     // Over the whole state; costs as much as a snapshot.
     std::uint64_t state_hash() const;
 

@@ -200,6 +200,7 @@ TEST_F(ClusterStateTest, ADeletedTopicsNameIsFreeAndItsIdIsNot) {
 }
 
 TEST_F(ClusterStateTest, NotesAreKeptUntilTheyAreForgotten) {
+    t_ = TestState(3, kClusterVersion1);  // It has no notes, and one small budget for all.
     const CommandResult first = t_.run(SetNotes{{{"a", "1"}, {"b", "2"}}});
     EXPECT_EQ(t_.state.note("a"), (KeptNote{"1", first.index}));
     const auto put = [&](const std::string& text, Index expect) {

@@ -88,6 +88,16 @@ SetNotes set_version_state(const VersionState& state) {
               .expect_version = state.entry_version}}};
 }
 
+SetNotes convert_cluster(const VersionState& state, ClusterVersion version) {
+    SetNotes command = set_version_state({version, version, state.held, state.entry_version});
+    command.notes.front().text += " first=1";
+    return command;
+}
+
+bool converts_cluster(const Note& change) {
+    return change.name == kVersionEntry && entry_field(change.text, "first", 0U) != 0;
+}
+
 bool sets_version_state(const SetNotes& command) {
     return std::ranges::any_of(command.notes,
                                [](const Note& note) { return note.name == kVersionEntry; });

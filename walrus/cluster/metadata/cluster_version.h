@@ -11,6 +11,9 @@
 // With a single phase, a broker could be rolled back between the controller's decision and its
 // commit, and the older build would then apply commands that it does not understand.  All of this
 // state is kept in metadata entries (notes), which builds without cluster versions store unchanged.
+//
+// A cluster below kMinServedVersion serves no client.  Its brokers connect only to brokers of their
+// own release, and the first Raft leader converts it with one command, which needs only a majority.
 // The encoding and the list of versions are in spec/metadata.md.
 #pragma once
 
@@ -27,7 +30,8 @@ struct ClusterData;
 
 using ClusterVersion = std::uint32_t;
 
-// The formats of the releases that had no cluster version.
+// Only the replay and the decoding of stored data name these.  Other code asks for a Feature.
+// Version 1 has the formats of the releases that had no cluster version.
 inline constexpr ClusterVersion kClusterVersion1 = 1;
 inline constexpr ClusterVersion kClusterVersion2 = 2;
 inline constexpr ClusterVersion kClusterVersion3 = 3;
@@ -39,6 +43,38 @@ inline constexpr ClusterVersion kClusterVersion8 = 8;
 inline constexpr ClusterVersion kClusterVersion9 = 9;
 // The highest version that this build supports.
 inline constexpr ClusterVersion kMaxClusterVersion = kClusterVersion9;
+// The version of the previous release, which is the lowest at which a cluster serves clients.
+inline constexpr ClusterVersion kMinServedVersion = kClusterVersion8;
+
+// What a broker may do only once no member can run the previous release.  A feature is deleted with
+// its gates when kMinServedVersion reaches its version.
+enum class Feature : std::uint8_t {
+    kIncompleteReplicas,  // The metadata records empty and corrupt replicas.
+    kPartitionEnds,       // A broker asks the leaders for end offsets and sizes.
+    kMetadataLimit,       // Brokers announce their limits for the size of the metadata.
+    kCorrectedTopics,     // The controller corrects derived quorums and inherited rotations.
+    kReadCondition,       // A deletion of segments names the offset that all groups have read.
+    kExtentChecksums,     // Extents have checksums, and checkpoints have format 3.
+    kExtentLedgers,       // An upload records the transactions of its unstable extents.
+    kWriterEpochs,        // A clone of the cluster cannot write to the bucket.
+    kClusterSecret,       // Every broker can prove the cluster secret.
+};
+
+// Returns the cluster version from which the feature may be used.
+constexpr ClusterVersion first_version_of(Feature feature) {
+    switch (feature) {
+        case Feature::kIncompleteReplicas:
+        case Feature::kPartitionEnds:
+        case Feature::kMetadataLimit:
+        case Feature::kCorrectedTopics:
+        case Feature::kReadCondition:
+        case Feature::kExtentChecksums:
+        case Feature::kExtentLedgers:
+        case Feature::kWriterEpochs:
+        case Feature::kClusterSecret: break;
+    }
+    return kClusterVersion9;
+}
 
 // The content of the metadata entry "cluster/version".
 struct VersionState {
@@ -69,6 +105,10 @@ VersionSupport version_support(const ClusterData& data, const Node& node);
 
 // Returns the command that stores `state`, provided that the entry still has its `entry_version`.
 SetNotes set_version_state(const VersionState& state);
+// Returns the command that gives a cluster below kMinServedVersion the version `version`.
+SetNotes convert_cluster(const VersionState& state, ClusterVersion version);
+// Returns true for the entry of such a command.  It fits even if the metadata is full.
+bool converts_cluster(const Note& change);
 bool sets_version_state(const SetNotes& command);
 SetNotes announce_version_support(NodeId node, const VersionSupport& support);
 

@@ -165,7 +165,7 @@ struct ChangeReplicas {
 struct DropSegments {
     TopicId topic = 0;
     SegmentNumber first_kept = 0;
-    Index config_version = 0;  // See cleanup_condition() in topics/topic_lookup.h.
+    Index config_version = 0;  // See may_clean_up() in topics/topic_lookup.h.
     // Unless it is 0, every group must still have read up to here.  It needs cluster version 9.
     Offset read_end = {};
 
@@ -264,7 +264,7 @@ struct ExpireProducers {
 struct TopicTrim {
     TopicId topic = 0;
     Offset log_start = {};
-    Index config_version = 0;  // See cleanup_condition() in topics/topic_lookup.h.
+    Index config_version = 0;  // See may_clean_up() in topics/topic_lookup.h.
 
     bool operator==(const TopicTrim&) const = default;
 };
@@ -311,7 +311,7 @@ struct SetCompacted {
     TopicId topic = 0;
     TopicId expect_companion = 0;
     Compacted compacted = {};
-    Index config_version = 0;  // See cleanup_condition() in topics/topic_lookup.h.
+    Index config_version = 0;  // See may_clean_up() in topics/topic_lookup.h.
     bool is_copy = false;      // No committed record was removed.  It needs cluster version 8.
 
     bool operator==(const SetCompacted&) const = default;
@@ -372,7 +372,7 @@ struct ForgetObjects {
 struct OffloadSegments {
     TopicId topic = 0;
     SegmentNumber first_kept = 0;
-    Index config_version = 0;         // See cleanup_condition() in topics/topic_lookup.h.
+    Index config_version = 0;         // See may_clean_up() in topics/topic_lookup.h.
     std::string producer_state = {};  // See Topic.  It needs cluster version 8.
 
     bool operator==(const OffloadSegments&) const = default;

@@ -10,8 +10,6 @@ namespace {
 
 class GroupOffsetsTest : public ::testing::Test {
 protected:
-    GroupOffsetsTest() { t_.run(set_version_state({.current = 3, .target = 3})); }
-
     Index now() const { return t_.state.applied_index(); }
     Outcome change(GroupOffsetChanges changes) {
         return t_.run(ChangeOffsets{{std::move(changes)}}).items.at(0);

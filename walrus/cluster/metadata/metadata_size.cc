@@ -43,7 +43,7 @@ std::optional<SetNotes> announce_metadata_limit(const ClusterState& state, NodeI
                                                 std::uint64_t limit_bytes) {
     const Note note{std::string(kMemoryEntries) + std::to_string(node),
                     limit_bytes == UINT64_MAX ? "" : std::to_string(limit_bytes)};
-    if (state.cluster_version() < kClusterVersion9 || state.note(note.name).text == note.text)
+    if (!state.has(Feature::kMetadataLimit) || state.note(note.name).text == note.text)
         return std::nullopt;
     return SetNotes{{note}};
 }

@@ -47,8 +47,7 @@ NoteKind note_kind(std::string_view name) {
 }
 
 NoteBudget note_budget(const ClusterState& state, NoteKind kind) {
-    if (state.cluster_version() >= kClusterVersion3) return separate_budget(state.data(), kind);
-    return {state.data().notes_bytes, kMaxNotesBytes};
+    return separate_budget(state.data(), kind);
 }
 
 void count_note(ClusterData& data, std::string_view name, std::string_view text) {
@@ -75,7 +74,7 @@ bool notes_fit(const ClusterData& data, const std::vector<Note>& changes) {
     // This is the whole rule below cluster version 3, which does not count the replaced notes.  No
     // later budget is smaller, so what passes here fits at every version.
     if (added == 0 || data.notes_bytes + added <= kMaxNotesBytes) return true;
-    if (version_state(data).current < kClusterVersion3) return false;
+    if (version_state(data).current < kClusterVersion3) return converts_cluster(changes.front());
     const auto fits = [&](NoteKind kind) {
         const NoteBudget budget = separate_budget(data, kind);
         return budget.used_bytes + added <= budget.limit_bytes || kind_fits(data, changes, kind);

@@ -9,8 +9,7 @@ namespace {
 
 // Returns a state with one transaction note, whose counts claim that many more such notes exist.
 ClusterData with_transaction_bytes(ClusterVersion version, std::uint64_t bytes) {
-    TestState cluster;
-    cluster.run(set_version_state({.current = version, .target = version}));
+    TestState cluster(3, version);
     cluster.run(SetNotes{{{"transaction/a", "12345"}}});
     ClusterData data = cluster.state.data();
     data.notes_bytes += bytes - data.transaction_notes_bytes;
@@ -48,8 +47,7 @@ TEST(NoteBudget, AFullBudgetAcceptsChangesThatDoNotAddBytes) {
 }
 
 TEST(NoteBudget, TheUsageOfEachKindSurvivesASnapshot) {
-    TestState cluster;
-    cluster.run(set_version_state({.current = kClusterVersion3, .target = kClusterVersion3}));
+    TestState cluster(3, kClusterVersion3);
     const std::uint64_t version_bytes = cluster.state.data().notes_bytes;
     cluster.run(SetNotes{{{"transaction/a", "123"}, {"producer/1", "a"}, {"group/g", "12"}}});
     cluster.run(SetNotes{{{"producer/1", ""}, {"listeners/1", "x"}}});

@@ -12,7 +12,6 @@ namespace {
 class RemoteLogTest : public ::testing::Test {
 protected:
     RemoteLogTest() {
-        t_.run(set_version_state({.current = kClusterVersion6, .target = kClusterVersion6}));
         topic_ = t_.create("t", {.settings = {{kRemoteStorageConfig, "true"}}});
         for (int i = 0; i < 3; ++i) roll();
     }
@@ -55,12 +54,12 @@ protected:
     }
     bool is_released(ObjectId id) const { return data().objects.at(id).released != 0; }
 
-    TestState t_;
+    TestState t_{3, kClusterVersion6};  // Some tests raise the version.
     TopicId topic_ = 0;
 };
 
 TEST(RemoteLogVersion, NoObjectIsReservedBelowClusterVersion6) {
-    EXPECT_EQ(TestState().run(ReserveObject{1}).outcome, Outcome::kWrongState);
+    EXPECT_EQ(TestState(3, kClusterVersion5).run(ReserveObject{1}).outcome, Outcome::kWrongState);
 }
 
 TEST_F(RemoteLogTest, OnlyStableExtentsAllowAnOffload) {

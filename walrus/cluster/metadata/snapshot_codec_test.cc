@@ -61,7 +61,7 @@ std::string encode_rest(SnapshotEncoder& encoder) {
 
 // Returns a valid state with one partition that has `groups` committed offsets.
 ClusterState state_with_offsets(int groups) {
-    TestState t;
+    TestState t(3, kClusterVersion1);
     const TopicId topic = t.create();
     for (int i = 0; i < groups; ++i)
         t.run(AcquireCursor{.topic = topic, .consumer = std::to_string(i), .owner = {1, 101}});

@@ -27,7 +27,9 @@ inline ReplicaId copy_on(NodeId id) {
 // Applies at the next index.
 class TestState {
 public:
-    explicit TestState(NodeId nodes = 3) {
+    explicit TestState(NodeId nodes = 3, ClusterVersion version = kMaxClusterVersion) {
+        if (version > kClusterVersion1)
+            run(set_version_state({.current = version, .target = version}));
         for (NodeId id = 1; id <= nodes; ++id) run(upsert(id));
     }
 

@@ -35,8 +35,7 @@ void AbsentFollowers::tick(Output& out) {
     std::erase_if(reported_,
                   [&](const auto& entry) { return ticks_ - entry.second > kReportLifetimeTicks; });
     LaggingFollowers report;
-    if (state_.cluster_version() >= kClusterVersion3)
-        for (const auto& [id, tick] : seen_lagging_) report.followers.push_back(id);
+    for (const auto& [id, tick] : seen_lagging_) report.followers.push_back(id);
     for (const auto& [id, node] : state_.data().nodes) {
         if (node.serves()) {
             down_since_.erase(id);

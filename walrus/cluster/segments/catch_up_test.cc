@@ -12,10 +12,7 @@ namespace {
 
 class CatchUp : public ::testing::Test {
 protected:
-    CatchUp() {
-        nodes_.set_cluster_version(kClusterVersion3);
-        topic_ = nodes_.create_topic(1);
-    }
+    CatchUp() { topic_ = nodes_.create_topic(1); }
 
     void write(int count, std::size_t size = 1) {
         for (int i = 0; i < count; ++i) {
@@ -81,13 +78,6 @@ TEST_F(CatchUp, LostMessagesOnlyDelayIt) {
     nodes_.run(200);
     EXPECT_EQ(segments(), 1U);
     EXPECT_EQ(stored(3), 5U);
-}
-
-TEST_F(CatchUp, BelowClusterVersion3TheSegmentRollsOver) {
-    nodes_.set_cluster_version(kClusterVersion2);
-    kill(3);
-    write(50);
-    EXPECT_FALSE(nodes_.last(topic_).has_replica(3));
 }
 
 TEST_F(CatchUp, ASpareBrokerReplacesTheFollower) {
@@ -164,7 +154,6 @@ TEST_F(CatchUp, ABrokerThatAnOperatorDrainsGetsNoNewReplicas) {
 // With five replicas and an ack quorum of two, a seal needs four of them.
 TEST(AbsentReplicas, AreLeftOutIfTheNextFailureCouldNotBeSealed) {
     TestState five(5);
-    five.run(set_version_state({.current = kClusterVersion3, .target = kClusterVersion3}));
     five.run(SetNodeState{5, NodeState::kDown, five.state.node(5)->version});
     const std::vector<ReplicaId> all{copy_on(1), copy_on(2), copy_on(3), copy_on(4), copy_on(5)};
     EXPECT_FALSE(may_keep_absent(five.state.data(), all, 2));

@@ -73,7 +73,7 @@ void Controller::notice_nodes(Output& out) {
         const auto before = seen_.find(id);
         if (before != seen_.end() && before->second.heard_boot != node.boot && id != self_ &&
             !health_.heard_boot(id))
-            health_.on(id, NodeHeartbeat{node.boot, node.disk});
+            health_.on(id, HealthHeartbeat{.boot = node.boot});
         now[id] = {is_unavailable(id), health_.heard_boot(id).value_or(node.boot), node.version};
         if (now[id].is_unavailable) silent_nodes.insert(id);
     }
@@ -116,8 +116,7 @@ void Controller::balance(Output& out) {
         out.messages.push_back({self_, move.from, HandOver{move.key, move.to}});
     balance_.reset();
     is_balancing_unfinished_ = moves.size() == limit;
-    if (options_.repair.balances_replicas && state_.cluster_version() >= kClusterVersion4 &&
-        state_.data().nodes.size() > 2)
+    if (options_.repair.balances_replicas && state_.data().nodes.size() > 2)
         follower_balance_.emplace(state_.data(), limit - moves.size());
 }
 

@@ -155,7 +155,7 @@ struct ProducersReply {
     bool operator==(const ProducersReply&) const = default;
 };
 
-// Every node to every node, at a fixed interval: this run is alive.
+// Release 0.6.0 sends this while it replays the start of the metadata log.
 struct NodeHeartbeat {
     BootId boot = 0;
     DiskId disk = 0;
@@ -192,7 +192,7 @@ struct HandOver {
 
 // A leader tells every broker, with each heartbeat, which of its followers are absent from an open
 // segment, stalled or catching up.  It names itself if its own replica cannot keep up.
-// It is sent from cluster version 3 on, and only if there are any.
+// It is sent only if there are any.
 struct LaggingFollowers {
     std::vector<NodeId> followers = {};
 
@@ -200,8 +200,7 @@ struct LaggingFollowers {
 };
 
 // The controller asks a leader to start a new segment, in which broker `to` replaces the follower
-// `from`.  Any broker can send it without the two, to keep the followers.  It is sent from cluster
-// version 4 on.
+// `from`.  Any broker can send it without the two, to keep the followers.
 struct MoveFollower {
     SegmentKey key = {};
     NodeId from = kNobody;
@@ -218,7 +217,7 @@ struct DiskStatus {
     bool operator==(const DiskStatus&) const = default;
 };
 
-// Replaces NodeHeartbeat from cluster version 5 on, and also reports the sender's progress.
+// Every broker sends this to all others at a fixed interval.  It reports the sender's progress.
 struct HealthHeartbeat {
     BootId boot = 0;
     Index applied_index = 0;

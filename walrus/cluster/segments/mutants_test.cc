@@ -115,7 +115,6 @@ TEST(ClusterMutants, ACommandThatTakesEffectTwiceIsCaught) {
 
 bool hung_follower_gets_to_lead() {
     TestNodes nodes(3);
-    nodes.set_cluster_version(kClusterVersion5);
     const TopicId topic = nodes.create_topic(2);
     nodes.disk(3).write_ticks = TestDisk::kHung;
     nodes.append(topic, "a");
@@ -133,7 +132,6 @@ TEST(ClusterMutants, AHungBrokerThatCountsAsHealthyIsCaught) {
 bool reassignment_drops_the_only_complete_replica() {
     TestNodes nodes(3);
     const TopicId topic = nodes.create_topic(1, {.limits = {.max_records = 1}});
-    nodes.set_cluster_version(kClusterVersion9);
     nodes.append(topic, "a");
     nodes.run(100);
     nodes.lose = [](const Message& message) {

@@ -37,7 +37,7 @@ void SegmentNode::fail_lost_copy(Replica& replica, const Segment& segment) {
 // The disk may return.  So its replica stays in the metadata unless two others are left, one of
 // which might be on a failed disk as well.
 bool SegmentNode::can_drop_lost(const Segment& segment) const {
-    if (state_.cluster_version() >= kClusterVersion9) return false;
+    if (state_.has(Feature::kIncompleteReplicas)) return false;
     const auto others = std::ranges::count_if(segment.replicas, [&](const ReplicaId& replica) {
         return replica != self_ && is_live_copy(state_.data(), replica);
     });

@@ -161,8 +161,7 @@ void SegmentNode::begin_reign(Reign& reign, ProducerTable producers) {
 }
 
 void SegmentNode::expire_producers(SegmentLeader& leader) const {
-    if (state_.cluster_version() >= kClusterVersion3)
-        leader.expire_producers(wall_ms_, options_.producer_id_expiration_ms);
+    leader.expire_producers(wall_ms_, options_.producer_id_expiration_ms);
 }
 
 }  // namespace walrus::cluster

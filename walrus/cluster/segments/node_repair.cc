@@ -134,7 +134,7 @@ void SegmentNode::find_incomplete_copies() {
         // A lossy replica counts for no fence, so the next failover would lack its quorum.
         const Segment* const weak = replica.lossy() ? state_.segment(key) : nullptr;
         if (weak != nullptr && weak->state == SegmentState::kOpen &&
-            weak->durability != Durability::kDisk && state_.cluster_version() >= kClusterVersion4)
+            weak->durability != Durability::kDisk)
             send(weak->leader.node, MoveFollower{.key = key});
         // The first report to the leader may have been lost.
         const Segment* const segment = replica.failed() ? state_.segment(key) : nullptr;

@@ -43,16 +43,14 @@ void SegmentNode::tick(std::uint64_t wall_ms) {
 }
 
 void SegmentNode::send_heartbeats() {
-    MessageBody body = NodeHeartbeat{options_.boot, options_.disk};
-    if (state_.cluster_version() >= kClusterVersion5)
-        body.emplace<HealthHeartbeat>(health().heartbeat()).boot = options_.boot;
+    HealthHeartbeat body = health().heartbeat();
+    body.boot = options_.boot;
     for (const auto& [id, node] : state_.data().nodes)
         if (id != options_.id && node.state != NodeState::kRemoved) send(id, body);
 }
 
 void SegmentNode::report_disks(const DiskReport& report) {
     handle(options_.id, report);
-    if (state_.cluster_version() < kClusterVersion7) return;
     for (const auto& [id, node] : state_.data().nodes)
         if (id != options_.id && node.state != NodeState::kRemoved) send(id, report);
 }
@@ -174,9 +172,8 @@ bool SegmentNode::is_worth_rollover(const Reign& reign, const Segment& segment, 
     if (!is_live_copy(state_.data(), *segment.replica(node))) return true;
     if (mutant_on(Mutant::kSickCountsAsHealthy)) return true;
     // A leader cannot tell a sick broker from a full link or from a cluster of slow disks, so the
-    // controller decides.  It marks no broker down for a full disk, or below cluster version 5.
-    if (state_.cluster_version() >= kClusterVersion5 &&
-        std::ranges::count(conditions_.full, node) == 0 && !can_replace_sick(reign, segment, node))
+    // controller decides.  It marks no broker down for a full disk.
+    if (std::ranges::count(conditions_.full, node) == 0 && !can_replace_sick(reign, segment, node))
         return false;
     const auto working = std::ranges::count_if(segment.replicas, [&](const ReplicaId& replica) {
         return leader.replica_trouble(replica.node) == ReplicaTrouble::kNone &&

@@ -14,7 +14,6 @@ protected:
         kLimit * ProducerTable::kEncodedProducerBytes * 3 / 2;
 
     FullProducerTable() {
-        nodes_.set_cluster_version(kClusterVersion3);
         topic_ = nodes_.create_topic(2);
         nodes_.run(2);
         for (ProducerId id = 1; id <= kLimit; ++id) EXPECT_EQ(write(id), AppendOutcome::kCommitted);

@@ -211,8 +211,7 @@ std::vector<NodeId> RepairPlanner::review(const Topic& topic, const Segment& seg
 }
 
 bool RepairPlanner::is_removable(const Topic& topic, const Segment& segment) const {
-    return has_no_offsets(segment) && segment.number != topic.last().number &&
-           state_.cluster_version() >= kClusterVersion3;
+    return has_no_offsets(segment) && segment.number != topic.last().number;
 }
 
 // A broker stays the target until it has its replica, because a large copy takes a long time.
@@ -322,7 +321,7 @@ void RepairPlanner::propose_removal(const SegmentKey& key, Output& out) {
         return !is_live_copy(state_.data(), replica) || std::ranges::count(surplus, replica) > 0;
     });
     // Corruption that no read has found yet could not be repaired afterwards.
-    if (staying.size() == 1 && segment->length > 0 && state_.cluster_version() >= kClusterVersion9)
+    if (staying.size() == 1 && segment->length > 0 && state_.has(Feature::kIncompleteReplicas))
         return out.messages.push_back(
             {self_, staying[0].node,
              ProofRequest{key, segment->version, topic.version, std::move(surplus)}});

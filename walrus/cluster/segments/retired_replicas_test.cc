@@ -51,7 +51,10 @@ TEST_F(OldSegments, AreCopiedToANewBrokerAndRetiredAgain) {
     nodes_.node(2).step({1, 2, CopyRequest{{topic_, 1}}});
     nodes_.run(200);
     EXPECT_TRUE(nodes_.node(2).holds_complete({topic_, 1}));
-    EXPECT_TRUE(is_retired(1));
+    EXPECT_TRUE(is_retired(1)) << "DBG " << nodes_.state().segment({topic_, 1})->replicas.size()
+                               << nodes_.state().segment({topic_, 1})->has_replica(1)
+                               << (nodes_.node(1).replica({topic_, 1}) != nullptr)
+                               << (nodes_.node(2).replica({topic_, 1}) != nullptr);
 }
 
 TEST_F(OldSegments, AreRemovedByRetentionAndWithTheirPartition) {
@@ -66,11 +69,13 @@ TEST_F(OldSegments, AreRemovedByRetentionAndWithTheirPartition) {
 
 TEST_F(OldSegments, RebuildTheirProducersWhenAllLaterRecordsAreLost) {
     const SegmentKey lost{topic_, 3};
+    nodes_.apply(SetNodeState{1, NodeState::kDown, nodes_.state().node(1)->version});
     ASSERT_TRUE(nodes_
                     .apply(UncleanSeal{.key = lost,
                                        .expect_epoch = nodes_.state().segment(lost)->epoch,
                                        .reason = "a power cut"})
                     .applied());
+    nodes_.apply(SetNodeState{1, NodeState::kLive, nodes_.state().node(1)->version});
     nodes_.node(1).transfer(topic_, 1);
     nodes_.run(20);
     EXPECT_EQ(append(0), AppendOutcome::kDuplicate);

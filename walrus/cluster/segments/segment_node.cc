@@ -227,7 +227,7 @@ void SegmentNode::handle(NodeId from, const ConfirmReply& body) {
 }
 
 void SegmentNode::handle(NodeId from, const NodeHeartbeat& body) {
-    controller_.health().on(from, body);
+    handle(from, HealthHeartbeat{.boot = body.boot});
 }
 
 void SegmentNode::handle(NodeId from, HealthHeartbeat body) {

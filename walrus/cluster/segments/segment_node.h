@@ -61,7 +61,7 @@ struct SegmentNodeOptions {
     // A partition rolls over for a follower that is far behind at most once in this time.
     std::uint32_t lag_rollover_ticks = 24'000;
     std::size_t rollover_window = 256;  // Segments that roll over at a time, unless they are full.
-    // Kafka: producer.id.expiration.ms.  It has no effect below cluster version 3.
+    // Kafka: producer.id.expiration.ms.
     std::uint64_t producer_id_expiration_ms = 86'400'000;
     LeaderOptions leader = {};
     SendWindowOptions send_window = {};

@@ -196,7 +196,7 @@ TEST(SegmentNode, AControllerThatWasTakenForDeadMakesItselfLiveAgain) {
     nodes.node(2).set_controller(false);
     nodes.apply(SetNodeState{2, NodeState::kDown, nodes.state().node(2)->version});
     nodes.node(2).set_controller(true);
-    nodes.run(2);
+    nodes.run(20);
     EXPECT_EQ(nodes.state().node(2)->state, NodeState::kLive);
 }
 
@@ -524,7 +524,7 @@ TEST(SegmentNode, ASegmentIsNotSealedOnOneDiskWhileTheOthersAreTakenForDead) {
     const TopicId topic = nodes.create_topic(2);
     EXPECT_EQ(outcome(nodes, nodes.append(topic, "a")), AppendOutcome::kCommitted);
     nodes.lose = [](const Message& message) {
-        return message.from == 3 && std::holds_alternative<NodeHeartbeat>(message.body);
+        return message.from == 3 && std::holds_alternative<HealthHeartbeat>(message.body);
     };
     nodes.run(30);
     ASSERT_FALSE(nodes.state().node(3)->serves());
@@ -532,6 +532,7 @@ TEST(SegmentNode, ASegmentIsNotSealedOnOneDiskWhileTheOthersAreTakenForDead) {
     EXPECT_EQ(outcome(nodes, nodes.append(topic, "b")), AppendOutcome::kCommitted);
     ASSERT_EQ(nodes.last(topic).leader.node, 2U);
     nodes.stop(2);
+    nodes.lose = [](const Message& message) { return message.from == 3; };
     nodes.run(100);
     EXPECT_EQ(nodes.state().segment({topic, last})->state, SegmentState::kSealing);
     nodes.lose = nullptr;
@@ -546,14 +547,17 @@ TEST(SegmentNode, ARejectedSealRestartsInANewEpoch) {
     const TopicId topic = nodes.create_topic(2);
     const SegmentKey key{topic, 1};
     ASSERT_EQ(outcome(nodes, nodes.append(topic, "a")), AppendOutcome::kCommitted);
-    // Broker 3 responds to the fence request but is marked as down, so a seal may not name it.
-    nodes.lose = [](const Message& message) {
-        return message.from == 3 && std::holds_alternative<NodeHeartbeat>(message.body);
-    };
+    // Both survivors respond to the fence request, but the seal is rejected, because its first
+    // replica is marked as down just before.
     Seal rejected;
     nodes.watch_proposals = [&](const std::vector<CommandBody>& proposals) {
-        for (const CommandBody& proposal : proposals)
-            if (const auto* seal = std::get_if<Seal>(&proposal)) rejected = *seal;
+        for (const CommandBody& proposal : proposals) {
+            const auto* const seal = std::get_if<Seal>(&proposal);
+            if (seal == nullptr) continue;
+            rejected = *seal;
+            const Node& first = *nodes.state().node(seal->holders.front().node);
+            nodes.apply(SetNodeState{first.id, NodeState::kDown, first.version});
+        }
     };
     nodes.stop(2);
     nodes.run(30);
@@ -756,19 +760,20 @@ TEST(SegmentNode, AnIdleSegmentThatLostACopyIsSucceededByOneThatHasThem) {
 
 TEST(SegmentNode, ASegmentThatOpenedWithTooFewCopiesIsSucceededWhenANodeComesBack) {
     TestNodes nodes(3);
-    const TopicId topic = nodes.create_topic(1);
     nodes.stop(3);
     nodes.run(15);
+    const NextSegment next{.leader = {1, nodes.state().node(1)->boot},
+                           .replicas = {copy_on(1), copy_on(2)}};
+    const TopicId topic = nodes.apply(CreateTopic{"t", {}, next}).topic;
     EXPECT_EQ(outcome(nodes, nodes.append(topic, "a")), AppendOutcome::kCommitted);
     nodes.run(100);
-    ASSERT_EQ(nodes.last(topic).number, 2u) << "a copy made no progress";
     ASSERT_EQ(nodes.last(topic).replicas.size(), 2u);
     nodes.start(3);
     nodes.run(100);
-    EXPECT_EQ(nodes.last(topic).number, 3u);
+    EXPECT_EQ(nodes.last(topic).number, 2u);
     EXPECT_EQ(nodes.last(topic).replicas.size(), 3u);
     nodes.run(200);
-    EXPECT_EQ(nodes.last(topic).number, 3u) << "and then it is at rest";
+    EXPECT_EQ(nodes.last(topic).number, 2u) << "and then it is at rest";
 }
 
 TEST(SegmentNode, ALeaderWhoseOnlyFollowerIsDeadDoesNotWaitForIt) {
@@ -794,7 +799,7 @@ TEST(SegmentNode, ALeaderStaysWhileItsFollowersGoAndComeBack) {
     nodes.stop(3);
     nodes.append(topic, "a");
     nodes.run(100);
-    ASSERT_EQ(nodes.last(topic).replicas.size(), 2U);
+    ASSERT_FALSE(nodes.state().node(3)->serves());
     EXPECT_EQ(nodes.last(topic).leader.node, 1U);
     nodes.start(3);
     nodes.run(100);

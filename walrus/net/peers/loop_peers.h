@@ -35,8 +35,7 @@ public:
     // Without a receiver, frames are dropped.  Any loop may get any frame of a peer's further
     // loops.
     void set_receiver(FrameReceiver receiver);
-    // Returns false if frames to `peer` have to go through the main loop's transport.  That is
-    // always so with a peer of an older release.
+    // Returns false if frames to `peer` have to go through the main loop's transport.
     bool is_connected(PeerId peer) const;
     void send(PeerId to, std::uint8_t channel, std::string frame) override;
     void send_shared(PeerId to, std::uint8_t channel, std::span<const Payload> front,

@@ -6,14 +6,13 @@
 // Question, which an Answer answers; a Refusal answers both.  Behind a Welcome the dialer sends
 // Messages; Ping and Pong go either way.
 //
-// The first byte of a Welcome, if it has one, is a set of feature flags.  If the listener offers
-// kOffersControlConnection, the dialer opens a second connection with a ControlHello, which has the
-// payload of a Hello.  Releases without that feature send an empty Welcome and ignore its payload.
+// The channel of a Hello or a Welcome is the highest cluster version that its sender supports.  The
+// payload of a Welcome is kPeerFeatures.
 //
-// If the listener also offers kOffersLoopConnections, the dialer's event loop N (from 1 on) may
-// open two more connections in the same way: one for data, whose ControlHello has the channel 2N,
-// and one for control frames, with the channel 2N + 1.  That number is called the connection's
-// slot.
+// After the Welcome, the dialer opens a second connection with a ControlHello, which has the
+// payload of a Hello.  The dialer's event loop N (from 1 on) may open two more connections in the
+// same way: one for data, whose ControlHello has the channel 2N, and one for control frames, with
+// the channel 2N + 1.  That number is called the connection's slot.
 //
 // A dialer with a cluster secret first exchanges Secret frames (cluster_secret.h), whose channel is
 // the step.  A Question without text gets an empty Answer from the transport itself.
@@ -54,12 +53,12 @@ enum class PeerFrameKind : std::uint8_t {
     kSecret = 10,
 };
 
-inline constexpr char kOffersControlConnection = 0x01;
-inline constexpr char kOffersLoopConnections = 0x02;
+// Release 0.6.0 opens its further connections only to a listener that sends these two flags.
+inline constexpr char kPeerFeatures = 0x03;
 
 struct PeerFrame {
     PeerFrameKind kind = {};
-    std::uint8_t channel = 0;  // Of a message, or the slot of a ControlHello; else 0.
+    std::uint8_t channel = 0;  // Its meaning depends on the kind, as described above.
     std::string_view payload = {};
     // Of a large frame that has come: its payload again, with an owner and a checksum.
     Payload kept = {};

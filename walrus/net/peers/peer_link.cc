@@ -71,7 +71,8 @@ void PeerLink::on_dialed(Result<asio::ip::tcp::socket> socket) {
                                        kGreetingFrameBytes);
     wire_->start(*this);
     const SecretPolicy& policy = context_->options.secret_policy;
-    wire_->greet(slot_ ? PeerFrameKind::kControlHello : PeerFrameKind::kHello, slot_.value_or(0),
+    wire_->greet(slot_ ? PeerFrameKind::kControlHello : PeerFrameKind::kHello,
+                 slot_.value_or(context_->handlers.max_cluster_version),
                  encode_hello({.cluster = context_->cluster,
                                .from = context_->self,
                                .incarnation = context_->incarnation,
@@ -84,7 +85,7 @@ void PeerLink::on_frame(const PeerFrame& frame) {
     const auto self = shared_from_this();
     switch (frame.kind) {
         case PeerFrameKind::kWelcome:
-            if (!is_open()) return on_welcome(frame.payload);
+            if (!is_open()) return on_welcome(frame.channel);
             break;
         case PeerFrameKind::kRefusal: return on_refusal(frame.payload);
         case PeerFrameKind::kPing:
@@ -103,7 +104,12 @@ void PeerLink::on_frame(const PeerFrame& frame) {
     retry("it violated the peer protocol");
 }
 
-void PeerLink::on_welcome(std::string_view features) {
+void PeerLink::on_welcome(std::uint8_t max_cluster_version) {
+    const auto& accepts = context_->handlers.accepts;
+    if (!slot_ && accepts && !accepts(peer_, max_cluster_version)) {
+        failures_ = std::max(failures_, kUnhurried);
+        return retry("it runs an earlier release");
+    }
     state_ = State::kOpen;
     opened_ms_ = context_->loop.now_ms();
     may_be_lost_ = false;
@@ -113,10 +119,8 @@ void PeerLink::on_welcome(std::string_view features) {
     told_unreachable_ = false;
     if (slot_ && *slot_ > 0 && *slot_ % 2 == 0) open_control(static_cast<std::uint8_t>(*slot_ + 1));
     if (slot_) return;
-    const char offers = features.empty() ? '\0' : features.front();
-    if ((offers & kOffersControlConnection) != 0) open_control(0);
-    if ((offers & kOffersLoopConnections) != 0 && context_->on_link)
-        context_->on_link(peer_, numeric_address_);
+    open_control(0);
+    if (context_->on_link) context_->on_link(peer_, numeric_address_);
     ++context_->stats.connects;
     log(LogLevel::kInfo, "peer: connected to broker " + std::to_string(peer_) + " at " + address_);
     tell({.kind = PeerEvent::Kind::kConnected, .peer = peer_});

@@ -51,7 +51,7 @@ private:
 
     void dial();
     void on_dialed(Result<asio::ip::tcp::socket> socket);
-    void on_welcome(std::string_view features);
+    void on_welcome(std::uint8_t max_cluster_version);
     void on_refusal(std::string_view payload);
     void on_pong(std::string_view payload);
     void retry(std::string_view why);

@@ -316,6 +316,9 @@ void Transporter::on_hello(PeerVisitor& visitor) {
         return refuse(visitor, PeerRefusalReason::kRemoved);
     tell_claim(visitor.hello());
     if (const auto reason = objection(visitor.hello())) return refuse(visitor, *reason);
+    if (const auto& accepts = context_->handlers.accepts;
+        accepts && !accepts(visitor.hello().from, visitor.max_cluster_version()))
+        return refuse(visitor, PeerRefusalReason::kOtherVersion);
     const auto self = visitor.shared_from_this();
     Peer& peer = peers_[visitor.hello().from];
     if (peer.held != nullptr) std::exchange(peer.held, nullptr)->close();

@@ -60,6 +60,17 @@ public:
     std::uint16_t port() const { return acceptor_.local_endpoint().port(); }
     std::string address() const { return "127.0.0.1:" + std::to_string(port()); }
     void accept() { socket_.emplace(acceptor_.accept()); }
+    // Accepts connections until one begins with a Hello.  Control connections may have been reset.
+    void accept_hello() {
+        while (true) {
+            accept();
+            try {
+                if (receive() == PeerFrameKind::kHello) return;
+            } catch (const std::system_error&) {
+                continue;
+            }
+        }
+    }
     void small_receive_buffer() {
         acceptor_.set_option(asio::socket_base::receive_buffer_size(4096));
     }
@@ -271,8 +282,7 @@ TEST_F(PeerTransportTest, ASilentPeerIsDisconnectedAndDialedAgain) {
     RawListener silent;
     introduce(1, 2, silent.address());
     for (int round = 1; round <= 2; ++round) {
-        silent.accept();
-        EXPECT_EQ(silent.receive(), PeerFrameKind::kHello);
+        silent.accept_hello();
         silent.send(frame_of(PeerFrameKind::kWelcome, ""));
         wait_for("1 connected 2", round);
         EXPECT_EQ(silent.receive(), PeerFrameKind::kPing);

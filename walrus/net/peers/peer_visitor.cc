@@ -51,6 +51,7 @@ void PeerVisitor::on_greeting(const PeerFrame& frame) {
     if (!hello) return bad_input();
     if (!authenticate(hello->from)) return;
     hello_ = *std::move(hello);
+    max_cluster_version_ = slot_ ? 0 : frame.channel;
     host_.on_hello(*this);
 }
 
@@ -126,8 +127,8 @@ void PeerVisitor::welcome() {
     state_ = State::kPeer;
     since_ms_ = context_->loop.now_ms();
     wire_->set_limit(context_->options.max_frame_bytes);
-    wire_->send(PeerFrameKind::kWelcome, 0,
-                std::string(1, kOffersControlConnection | kOffersLoopConnections));
+    wire_->send(PeerFrameKind::kWelcome, context_->handlers.max_cluster_version,
+                std::string(1, kPeerFeatures));
 }
 
 std::unique_ptr<DetachedWire> PeerVisitor::detach() {
@@ -149,10 +150,12 @@ void PeerVisitor::hold() {
 }
 
 void PeerVisitor::refuse(PeerRefusalReason reason) {
+    // An earlier release explains a rejected Hello only as a difference of these versions.
+    const bool is_earlier = reason == PeerRefusalReason::kOtherVersion && hello_.from != 0;
     ++context_->stats.refusals;
     wire_->send(PeerFrameKind::kRefusal, 0,
                 encode_refusal({.reason = reason,
-                                .version = kPeerVersion,
+                                .version = kPeerVersion + (is_earlier ? 1 : 0),
                                 .cluster = context_->cluster,
                                 .node = context_->self}));
     end();

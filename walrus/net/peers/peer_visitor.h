@@ -51,6 +51,7 @@ public:
     void sweep(std::uint64_t now_ms);
 
     const PeerHello& hello() const { return hello_; }
+    std::uint8_t max_cluster_version() const { return max_cluster_version_; }
     const std::string& from_address() const { return from_address_; }
     bool is_stranger() const { return state_ != State::kPeer; }
     // Returns nothing for a peer's first connection.
@@ -83,6 +84,7 @@ private:
     const std::shared_ptr<PeerWire> wire_;
     State state_ = State::kStranger;
     PeerHello hello_;
+    std::uint8_t max_cluster_version_ = 0;  // The Hello has announced it.
     std::optional<std::uint8_t> slot_;
     std::uint64_t since_ms_ = 0;  // When it came into this state.
 };

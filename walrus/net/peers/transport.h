@@ -39,6 +39,11 @@ struct TransportHandlers {
     std::function<void(std::string question, std::function<void(std::string)> answer)> asked;
     // Told at each attempt, also when this node belongs to no cluster.
     std::function<void(const PeerClaim& claim)> claimed;
+    // The highest cluster version that this broker supports.  The handshake announces it.
+    std::uint8_t max_cluster_version = 0;
+    // Returns true if frames may be exchanged with a peer that has announced this version. Releases
+    // up to 0.6.0 announce 0.  Without this handler, every peer is accepted.
+    std::function<bool(PeerId peer, std::uint32_t max_cluster_version)> accepts = {};
 };
 
 class FrameSender {

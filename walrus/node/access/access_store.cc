@@ -6,7 +6,6 @@
 
 #include "walrus/base/wire.h"
 #include "walrus/broker/notes.h"
-#include "walrus/cluster/metadata/cluster_version.h"
 
 namespace walrus::node {
 namespace {
@@ -133,20 +132,6 @@ void AccessStore::replace_acls(std::uint64_t number, Page& page, std::vector<Acl
 
 // --- writing ---
 
-bool AccessStore::writes_pages() const {
-    return has_head_ || notebook_.cluster_version() >= cluster::kClusterVersion8;
-}
-
-Status AccessStore::check_storable(const QuotaKey& entity,
-                                   const protocol::QuotaValues& values) const {
-    if (values.empty() || fits_first_format(entity, values) || writes_pages()) return {};
-    return Error{Errc::kUnsupported,
-                 fmt::format("quotas for client ids, request_percentage and "
-                             "controller_mutation_rate require cluster version 8, and the cluster "
-                             "is at version {}; finish the rolling upgrade",
-                             notebook_.cluster_version())};
-}
-
 AccessBook& AccessStore::draft_of(Drafts& drafts, std::uint64_t number) const {
     const auto [draft, is_new] = drafts.try_emplace(number);
     if (is_new && pages_.contains(number))
@@ -154,8 +139,7 @@ AccessBook& AccessStore::draft_of(Drafts& drafts, std::uint64_t number) const {
     return draft->second;
 }
 
-Result<AccessBook> AccessStore::remove_old_entries(const AccessChange& change,
-                                                   Drafts& drafts) const {
+AccessBook AccessStore::remove_old_entries(const AccessChange& change, Drafts& drafts) const {
     AccessBook added;
     for (const Acl& acl : change.removed_acls)
         if (const IndexedAcl* const old = state_.acls.find(acl)) draft_of(drafts, old->page);
@@ -170,7 +154,6 @@ Result<AccessBook> AccessStore::remove_old_entries(const AccessChange& change,
         if (!credentials.empty()) added.users[user] = credentials;
     }
     for (const auto& [entity, values] : change.quotas) {
-        WALRUS_RETURN_IF_ERROR(check_storable(entity, values));
         if (const StoredQuota* const old = state_.find_quota(entity))
             draft_of(drafts, old->page).quotas.erase(entity);
         if (!values.empty()) added.quotas[entity] = values;
@@ -219,15 +202,10 @@ std::string AccessStore::next_head(const Drafts& drafts) const {
 
 Result<broker::Notebook::Texts> AccessStore::plan(const AccessChange& change) const {
     Drafts drafts;
-    Result<AccessBook> added = remove_old_entries(change, drafts);
-    if (!added) return added.error();
-    if (writes_pages()) {
-        // The first command with a head also moves all older entries to pages.
-        if (!has_head_) place(std::exchange(draft_of(drafts, 0), {}), drafts);
-        place(*added, drafts);
-    } else {
-        draft_of(drafts, 0).add(*std::move(added));
-    }
+    const AccessBook added = remove_old_entries(change, drafts);
+    // The first command with a head also moves all older entries to pages.
+    if (!has_head_) place(std::exchange(draft_of(drafts, 0), {}), drafts);
+    place(added, drafts);
     if (drafts.size() > kMaxPagesPerChange)
         return Error{Errc::kTooLarge,
                      fmt::format("the request would rewrite {} pages of the stored users, ACLs and "
@@ -244,10 +222,10 @@ Result<broker::Notebook::Texts> AccessStore::plan(const AccessChange& change) co
     if (total_bytes > std::max(limit_bytes(), used_bytes_))
         return Error{Errc::kTooLarge,
                      fmt::format("the stored users, ACLs and quotas would take {} bytes, the limit "
-                                 "at cluster version {} is {}; delete some, use prefixed ACLs, or "
+                                 "is {}; delete some, use prefixed ACLs, or "
                                  "raise max_metadata_bytes",
-                                 total_bytes, notebook_.cluster_version(), limit_bytes())};
-    if (writes_pages()) texts[broker::kAccessNote] = next_head(drafts);
+                                 total_bytes, limit_bytes())};
+    texts[broker::kAccessNote] = next_head(drafts);
     return texts;
 }
 

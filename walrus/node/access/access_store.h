@@ -1,8 +1,8 @@
 // AccessStore: keeps an AccessState equal to the metadata, and turns changes into commands.
 //
-// From cluster version 8 on, the users, ACLs and quotas are spread over small metadata entries,
-// called pages.  A change rewrites the pages that it touches, and a head that names them.  Before
-// that, the entry of the head holds everything, and counts as page 0.  See spec/access.md.
+// The users, ACLs and quotas are spread over small metadata entries, called pages.  A change
+// rewrites the pages that it touches, and a head that names them.  In older data, the entry of the
+// head holds everything, and counts as page 0.  See spec/access.md.
 #pragma once
 
 #include "walrus/broker/broker.h"
@@ -12,7 +12,6 @@ namespace walrus::node {
 
 // It leaves a quarter of the budget of the cluster's own metadata entries to the other entries.
 inline constexpr std::uint64_t kMaxAccessBytes = 48 << 20;
-inline constexpr std::uint64_t kMaxUnpagedAccessBytes = 512 << 10;
 // A command with so many full pages fits into one Raft entry.
 inline constexpr std::size_t kMaxPagesPerChange = 1'000;
 
@@ -30,19 +29,14 @@ public:
     // Returns the ACLs that can never match, each with the reason.
     const std::map<Acl, std::string>& ineffective_acls() const { return ineffective_acls_; }
 
-    // Returns true if changes are written as pages, which can hold every kind of quota.
-    bool writes_pages() const;
     std::uint64_t used_bytes() const { return used_bytes_; }
     // They can be changed at the limit of the metadata, so they have a share of their own.
     std::uint64_t limit_bytes() const {
-        return std::min(writes_pages() ? kMaxAccessBytes : kMaxUnpagedAccessBytes,
-                        notebook_.metadata_limit_bytes() / 16);
+        return std::min(kMaxAccessBytes, notebook_.metadata_limit_bytes() / 16);
     }
-    // Fails with kUnsupported if these quotas need a higher cluster version.
-    Status check_storable(const QuotaKey& entity, const protocol::QuotaValues& values) const;
 
     // Returns the metadata entries to write for a change.  The store must be up to date.  Fails
-    // with kTooLarge at a limit, and as check_storable() does.
+    // with kTooLarge at a limit.
     Result<broker::Notebook::Texts> plan(const AccessChange& change) const;
 
 private:
@@ -63,7 +57,7 @@ private:
     // Returns the draft of a page, which starts with the page's current entries.
     AccessBook& draft_of(Drafts& drafts, std::uint64_t number) const;
     // Drafts the pages without the entries that are removed or replaced.  Returns the new entries.
-    Result<AccessBook> remove_old_entries(const AccessChange& change, Drafts& drafts) const;
+    AccessBook remove_old_entries(const AccessChange& change, Drafts& drafts) const;
     // Adds entries to pages that are rewritten anyway, then to sparse pages, then to new ones.
     void place(const AccessBook& entries, Drafts& drafts) const;
     std::string next_head(const Drafts& drafts) const;

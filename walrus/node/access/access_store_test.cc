@@ -20,24 +20,23 @@ struct AccessStoreTest : ::testing::Test, StoredAccess {
         EXPECT_EQ(notebook.commands, before);
         return status ? "" : status.error().message;
     }
+    // Stores the entries as a release below cluster version 8 did.
+    void store_unpaged(const std::string& bytes) {
+        notebook.write(
+            broker::kAccessNote, [&](std::string_view) { return Result<std::string>(bytes); },
+            [](const Status&) {});
+    }
     static AccessChange large_user(int number, std::size_t size_bytes) {
         return {.users = {{std::to_string(number), {{"m", std::string(size_bytes, 's')}}}}};
     }
 };
 
 TEST_F(AccessStoreTest, TheBytesAreThoseOfTheSpecification) {
-    notebook.current_version = 7;
-    ASSERT_TRUE(commit({.added_acls = {{true, "u", "*", 3, 2, "t", false}},
-                        .users = {{"u", {{"m", "s"}}}},
-                        .quotas = {{{"u"}, {{"q", 5}}}}}));
     const std::string entries(
         "\1\0\0\0\1\0\0\0u\1\0\0\0\1\0\0\0m\1\0\0\0s"
         "\1\0\0\0\1\1\0\0\0u\1\0\0\0*\3\2\1\0\0\0t\0\1\0\0\0"sv);
-    EXPECT_EQ(notebook.read("cluster/access"),
-              ("\1" + entries).append("\1\0\0\0u\1\0\0\0\1\0\0\0q\5\0\0\0\0\0\0\0"sv));
+    store_unpaged(("\1" + entries).append("\1\0\0\0u\1\0\0\0\1\0\0\0q\5\0\0\0\0\0\0\0"sv));
     const AccessChange for_client{.quotas = {{{"u"}, {}}, {{std::nullopt, "c"}, {{"q", 2}}}}};
-    EXPECT_THAT(rejection_of(for_client), ::testing::HasSubstr("require cluster version 8"));
-    notebook.current_version = 8;
     ASSERT_TRUE(commit(for_client));
     EXPECT_EQ(notebook.read("cluster/access"),
               "\200\2\0\0\0\0\0\0\0\2\0\0\0\0\0\0\0\0\0\0\0\1\0\0\0\0\0\0\0"sv);
@@ -46,15 +45,12 @@ TEST_F(AccessStoreTest, TheBytesAreThoseOfTheSpecification) {
 }
 
 TEST_F(AccessStoreTest, OneCommandMovesAllEntriesToPages) {
-    notebook.current_version = 7;
-    add_numbered_acls(3'000);
-    ASSERT_TRUE(commit(large_user(1, 100)));
-    EXPECT_THAT(rejection_of(large_user(2, 400'000)), ::testing::HasSubstr("version 7 is 524288"));
-    ASSERT_EQ(notebook.notes.size(), 1U);
-    AccessBook expected = AccessBook::decode(notebook.read(broker::kAccessNote)).value();
+    AccessBook expected{.users = large_user(1, 100).users};
+    for (std::uint64_t i = 0; i < 3'000; ++i) expected.add({.acls = {numbered_acl(i)}});
+    store_unpaged(expected.encode());
+    guard.catch_up();
     std::erase(expected.acls, numbered_acl(7));
 
-    notebook.current_version = 8;
     const std::uint64_t commands = notebook.commands;
     const std::uint64_t published = guard.version();
     ASSERT_TRUE(commit({.removed_acls = {numbered_acl(7)}}));
@@ -104,7 +100,6 @@ TEST_F(AccessStoreTest, ABrokerThatLagsOrReadsInSlicesReachesTheSameState) {
     AccessStore lagging(notebook);
     AccessBook model;
     for (int step = 1; step <= 900; ++step) {
-        notebook.current_version = step < 130 ? 7 : 8;
         AccessChange change = large_user(static_cast<int>(random.below(30)), random.below(1'500));
         auto& [user, credentials] = *change.users.begin();
         if (random.chance(1, 3)) credentials.clear();

@@ -9,7 +9,6 @@ namespace walrus::node {
 
 struct MemoryNotebook final : broker::Notebook {
     std::uint64_t edition() const override { return commands; }
-    std::uint32_t cluster_version() const override { return current_version; }
     std::uint64_t metadata_limit_bytes() const override { return limit_bytes; }
     std::uint64_t version(std::string_view name) const override {
         ++lookups;
@@ -50,7 +49,6 @@ struct MemoryNotebook final : broker::Notebook {
     void read_barrier(broker::StatusCallback done) override { done({}); }
 
     std::map<std::string, std::pair<std::string, std::uint64_t>, std::less<>> notes;
-    std::uint32_t current_version = 8;
     std::uint64_t limit_bytes = UINT64_MAX;
     std::uint64_t commands = 1;
     std::uint64_t written_bytes = 0;

@@ -107,7 +107,7 @@ Status ClusterStorage::open() {
     WALRUS_RETURN_IF_ERROR(check_port());
     authentication_.emplace(PeerAuthentication::Parts{
         parts_.loop, *transport_, parts_.disk, options.directory, !before->has_value(),
-        [this] { return member_->state().cluster_version() < cluster::kClusterVersion9; }});
+        [this] { return !member_->state().has(cluster::Feature::kClusterSecret); }});
     WALRUS_RETURN_IF_ERROR(authentication_->use(parts_.cluster_secret));
     broker_->start(*member_);
     if (member_->shard_count() > 0)

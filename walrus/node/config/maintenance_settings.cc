@@ -47,7 +47,8 @@ std::vector<Setting> maintenance_settings() {
         on_off<&Config::hold_cluster_version>(
             "hold_cluster_version",
             "Keep the cluster at its current cluster version while this broker runs, so that "
-            "brokers can be rolled back to the previous release."),
+            "brokers can be rolled back to the previous release. A new cluster still starts at the "
+            "newest version."),
     };
 }
 

@@ -326,18 +326,12 @@ Coordinator find_coordinator(const broker::ClusterDescription& cluster, const As
 void handle(const Context& context, ApiVersionsRequest request, Call call) {
     if (const ErrorCode error = check_addressee(context, request); error != ErrorCode::kNone)
         return call.answer(ApiVersionsResponse{.error = error});
-    ApiVersionsResponse response{
-        .api_keys = all_versions(),
-        .features = {{"group.version", 1}, {"metadata.version", kMetadataVersionLevel}}};
-    const broker::TransactionCoordinator* const transactions = context.broker.transactions();
-    if (transactions != nullptr && transactions->has_transaction_version_2()) {
-        response.features.push_back({"transaction.version", 2});
-        response.features_epoch = 1;
-    }
-    if (available_share_groups(context) != nullptr) {
-        response.features.insert(response.features.begin() + 2, {"share.version", 2});
-        response.features_epoch = 2;
-    }
+    ApiVersionsResponse response{.api_keys = all_versions(),
+                                 .features = {{"group.version", 1},
+                                              {"metadata.version", kMetadataVersionLevel},
+                                              {"share.version", 2},
+                                              {"transaction.version", 2}}};
+    response.features_epoch = 2;
     call.answer(response);
 }
 

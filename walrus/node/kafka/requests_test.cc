@@ -73,7 +73,6 @@ struct Behind final : broker::Notebook {
     void write(std::string, Edit, broker::StatusCallback) override {}
     void write_all(std::string, std::function<Result<Texts>()>, broker::StatusCallback) override {}
     std::uint64_t version(std::string_view) const override { return 0; }
-    std::uint32_t cluster_version() const override { return 0; }
     std::uint64_t metadata_limit_bytes() const override { return UINT64_MAX; }
     void read_barrier(broker::StatusCallback done) override { barrier = std::move(done); }
     broker::StatusCallback barrier;

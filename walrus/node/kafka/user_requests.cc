@@ -55,7 +55,7 @@ void UserChange::add(const std::string& user, std::int8_t mechanism, const NewSe
 
 std::string defined_in_file(const std::string& user) {
     return fmt::format(
-        "user '{}' is defined in the credentials file (client_users), which takes precedence; "
+        "user '{}' is defined in the credentials file (users_file), which takes precedence; "
         "change that file on every broker and reload",
         user);
 }
@@ -126,7 +126,7 @@ const char* fault_of(const QuotaKey& key, const QuotaChange& change) {
 }
 
 // Adds all changes of one entity to `edits`, or none of them.
-AlteredQuota alter_quota(const Guard* guard, const AccessState& state, const AlterableQuota& quota,
+AlteredQuota alter_quota(const AccessState& state, const AlterableQuota& quota,
                          AccessChange& edits) {
     QuotaKey key;
     if (const char* const fault = parse_entity(quota.entity, key))
@@ -142,9 +142,6 @@ AlteredQuota alter_quota(const Guard* guard, const AccessState& state, const Alt
         values.erase(change.key);
         if (!change.removes) values[change.key] = std::min(change.value, protocol::kMaxQuota);
     }
-    if (guard != nullptr)
-        if (const Status storable = guard->store()->check_storable(key, values); !storable)
-            return {ErrorCode::kInvalidRequest, storable.error().message, quota.entity};
     edits.quotas[key] = std::move(values);
     return {.entity = quota.entity};
 }
@@ -232,7 +229,7 @@ void handle(const Context& context, AlterUserScramCredentialsRequest request, Ca
         for (auto& [user, change] : changes)
             change.refuse(ErrorCode::kSecurityDisabled,
                           "users cannot be changed while authorization is off; set acl_file "
-                          "(client_rules) to a file with a line such as 'super ADMIN'");
+                          "to a file with a line such as 'super ADMIN'");
     for (auto& [user, change] : changes)
         change.is_in_file = context.guard != nullptr && context.guard->file_users().contains(user);
     edit_book(context, std::move(call), Operation::kAlter,
@@ -266,11 +263,10 @@ void handle(const Context& context, DescribeClientQuotasRequest request, Call ca
 
 void handle(const Context& context, AlterClientQuotasRequest request, Call call) {
     edit_book(context, std::move(call), Operation::kAlterConfigs,
-              [guard = context.guard, request = std::move(request)](const AccessState& state,
-                                                                    AccessChange& edits) {
+              [request = std::move(request)](const AccessState& state, AccessChange& edits) {
                   AlterClientQuotasResponse response;
                   for (const AlterableQuota& quota : request.entries)
-                      response.results.push_back(alter_quota(guard, state, quota, edits));
+                      response.results.push_back(alter_quota(state, quota, edits));
                   if (request.validate_only) edits = {};
                   return response;
               });

@@ -195,9 +195,7 @@ SimulationOptions options_for_seed(std::uint64_t seed) {
     if (random.chance(1, 3)) options.brokers = 1 + random.below(9);
     options.mean_fault_interval_ms = 600 + random.below(1'400);
     std::set<WorkloadKind>& workloads = options.workloads;
-    if (random.chance(1, 5))
-        options.first_cluster_version =
-            static_cast<std::uint32_t>(1 + random.below(cluster::kMaxClusterVersion - 1));
+    if (random.chance(1, 5)) options.first_cluster_version = cluster::kMinServedVersion;
     // The short retentions of the expiry workload would break the clients of the other workloads.
     if (random.chance(1, 10)) workloads = {kExpiry};
     while (workloads.empty())

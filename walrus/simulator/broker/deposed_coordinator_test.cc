@@ -9,15 +9,13 @@
 namespace walrus::broker_sim {
 namespace {
 
-BrokerSettings settings_of_version(cluster::ClusterVersion version) {
+BrokerSettings patient_settings() {
     BrokerSettings settings;
     settings.machine.tuning.member = [](auto& member) { member.propose_timeout_ms = 60'000; };
-    settings.max_version = version;
     return settings;
 }
 
-// The parameter is the cluster version.
-class DeposedCoordinator : public ::testing::TestWithParam<cluster::ClusterVersion> {
+class DeposedCoordinator : public ::testing::Test {
 protected:
     void SetUp() override {
         ASSERT_TRUE(cluster_.form());
@@ -48,10 +46,10 @@ protected:
 
     SimContext context_{testing::test_seed(), false};
     std::map<std::uint64_t, ErrorCode> results_;
-    BrokerCluster cluster_{context_, 3, settings_of_version(GetParam())};
+    BrokerCluster cluster_{context_, 3, patient_settings()};
 };
 
-TEST_P(DeposedCoordinator, CommitsNothingAfterItsSuccessorHasTakenOver) {
+TEST_F(DeposedCoordinator, CommitsNothingAfterItsSuccessorHasTakenOver) {
     BrokerHost* const former = cluster_.controller();
     cluster_.network().links().partition({1, 2, 3}, {former->id()});
     commit(0, 10);
@@ -67,9 +65,6 @@ TEST_P(DeposedCoordinator, CommitsNothingAfterItsSuccessorHasTakenOver) {
     EXPECT_EQ(offsets.committed("g", "events", 0).value().offset, Offset{20});
     EXPECT_FALSE(offsets.committed("g", "events", 1));
 }
-
-INSTANTIATE_TEST_SUITE_P(Versions, DeposedCoordinator,
-                         ::testing::Values(cluster::kClusterVersion2, cluster::kMaxClusterVersion));
 
 }  // namespace
 }  // namespace walrus::broker_sim

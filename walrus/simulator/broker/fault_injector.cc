@@ -119,9 +119,7 @@ void FaultInjector::inject(const Fault& fault) {
         case Kind::kUpgrade: {
             const auto oldest =
                 std::ranges::min_element(builds_, {}, [](const auto& each) { return each.second; });
-            const auto next = std::min(oldest->second + 1, cluster::kMaxClusterVersion);
-            return change_build(fault, cluster_.host(oldest->first),
-                                fault.choice % 4 == 0 ? next : cluster::kMaxClusterVersion);
+            return change_build(fault, cluster_.host(oldest->first), cluster::kMaxClusterVersion);
         }
         case Kind::kRollback: return change_build(fault, target, oldest_version_);
     }

@@ -16,10 +16,7 @@ TransactionalProducer::TransactionalProducer(BrokerCluster& cluster, Transaction
         writers_.emplace_back(cluster, each.partition());
     send(wire::InitProducerIdRequest{who_.name, kTransactionTimeoutMs}, {},
          [this](const auto& response) {
-             BrokerHost& host = cluster_.host(coordinator_.broker());
-             uses_version_2_ = host.is_running() &&
-                               host.broker().transactions()->has_transaction_version_2() &&
-                               context_.one_in(2);
+             uses_version_2_ = context_.one_in(2);
              adopt({who_.name, response.producer_id, response.producer_epoch});
              think(&TransactionalProducer::begin);
          });

@@ -11,7 +11,6 @@ namespace walrus::broker {
 
 ErrorCode GroupCoordinator::upgrade_group(const std::string& name, const TopicView& view) {
     const Group& classic = *find(name);
-    if (!offsets_.features().has_mixed_groups) return ErrorCode::kGroupIdNotFound;
     // During a rebalance, the coordinator does not know which member owns which partition.
     if (classic.state() != GroupState::kStable) return ErrorCode::kCoordinatorLoadInProgress;
     if (classic.size() >= world_->options.max_consumer_group_members) {

@@ -21,10 +21,6 @@ protected:
     };
     static constexpr TopicShape kShape = {{std::byte{1}}, 12};
 
-    ProtocolChangeTest() {
-        store->supported = {.has_large_groups = true, .has_mixed_groups = true};
-    }
-
     static TopicView view() {
         return {[](const std::string&) { return kShape; }, nullptr};
     }

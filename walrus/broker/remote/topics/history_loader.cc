@@ -65,8 +65,7 @@ void HistoryLoader::propose_next() {
     std::erase_if(commands_.front().notes, [&](const cluster::Note& note) {
         return note.expect_version && core_.state().note(note.name).version != 0;
     });
-    // A cluster that was restored from an older checkpoint can have an older cluster version.
-    if (core_.state().cluster_version() < cluster::kClusterVersion9)
+    if (!core_.state().has(cluster::Feature::kExtentChecksums))
         for (cluster::HistorySlice& slice : commands_.front().slices)
             for (cluster::Extent& extent : slice.extents) extent.checksum = 0;
     commands_.front().fence_version = fence_version_;

@@ -42,7 +42,7 @@ Offset bucket_only_end(const cluster::ClusterState& state, const cluster::Topic&
 void Recaller::visit(const cluster::Topic& partition, const BucketClaim& claim) {
     const cluster::ClusterState& state = core_.state();
     const cluster::RemoteLog* const log = state.data().remote_log(partition.id);
-    if (log == nullptr || state.cluster_version() < cluster::kClusterVersion8) return;
+    if (log == nullptr) return;
     Recall recall{.end = bucket_only_end(state, partition, *log, claim.generation),
                   .config_version = partition.version};
     if (recall.end <= partition.log_start_offset() ||

@@ -39,9 +39,7 @@ bool ends_restored_history(const cluster::RemoteLog& log, const cluster::Extent&
 
 bool Rewriter::is_erasure_due() const {
     const std::uint64_t deadline_ms = remote_.options().erasure_deadline_ms;
-    if (deadline_ms == 0 || core_.loop.now_ms() < next_erasure_ms_ ||
-        core_.state().cluster_version() < cluster::kClusterVersion8)
-        return false;
+    if (deadline_ms == 0 || core_.loop.now_ms() < next_erasure_ms_) return false;
     const std::uint64_t last_ms = leading_number(core_.state().note(kErasureNote).text);
     const std::uint64_t wall_ms = core_.loop.wall_ms();
     return std::max(wall_ms, last_ms) - std::min(wall_ms, last_ms) >=
@@ -112,8 +110,7 @@ void Rewriter::select(cluster::ObjectId next) {
 void Rewriter::collect(const cluster::Topic& partition, const cluster::Extent& extent) {
     const auto source = selected_.find(extent.object);
     if (source == selected_.end()) return;
-    const bool may_trim = core_.state().cluster_version() >= cluster::kClusterVersion8 &&
-                          partition.retained_start() < extent.end;
+    const bool may_trim = partition.retained_start() < extent.end;
     source->second.extents.push_back(
         {partition.id, partition.name, extent, may_trim ? partition.retained_start() : Offset(),
          may_trim && ends_restored_history(*core_.state().data().remote_log(partition.id), extent,

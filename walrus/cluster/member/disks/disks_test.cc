@@ -411,22 +411,6 @@ TEST_F(DisksTest, ABrokerWithAReplacedDiskIsNotLiveBeforeItsEmptyReplicasAreReco
     }
 }
 
-TEST_F(DisksTest, BelowClusterVersion5AFailedDiskStopsTheBrokerAndNothingMoves) {
-    members_.defaults().max_cluster_version = cluster::kClusterVersion4;
-    make({1});
-    TopicId topic = 0;
-    for (int i = 0; members_[1].locate(topic).directory != 1U; ++i)
-        topic = members_.create_topic(1, std::to_string(i), single_config());
-    EXPECT_EQ(ask_to_move(1, topic, 0).error().code, Errc::kUnsupported);
-    TestNode& node = members_.node(1);
-    EXPECT_FALSE(read_member_file(*node.disk, node.options.directory).value().value().placement);
-    fail_second_disk(1);
-    members_[1].append(topic, {.records = 1, .data = Payload("lost")}, [](const auto&) {});
-    EXPECT_TRUE(members_.run_until([&] { return node.watcher->failure.has_value(); }));
-    members_.kill(1);
-    EXPECT_FALSE(members_.start(1));
-}
-
 TEST(MemberFileTest, Version8HasTheseBytes) {
     const MemberFile file{.cluster = 1,
                           .node = 2,

@@ -162,9 +162,9 @@ Status ReplicaPlacement::move(const cluster::ClusterState& state, const cluster:
         return {};
     }
     if (!is_recording_)
-        return Error{Errc::kUnsupported,
-                     fmt::format("cannot move partition {}: this requires cluster version 5",
-                                 partition.name)};
+        return Error{
+            Errc::kUnsupported,
+            fmt::format("cannot move partition {}: the broker is still starting", partition.name)};
     if (!left_failures_)
         return Error{Errc::kBusy, fmt::format("cannot move partition {}: this broker is starting",
                                               partition.name)};

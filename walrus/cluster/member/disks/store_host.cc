@@ -96,7 +96,7 @@ void StoreHost::flush() {
 // --- time ---
 
 void StoreHost::tick(const cluster::SegmentNode& node) {
-    if (context_.state.cluster_version() >= cluster::kClusterVersion3) store_->allow_version3();
+    if (context_.state.is_served()) store_->allow_version3();
     if (store_->out_of_space() || store_->deferred_bytes() > 0) store_->retry();
     if (++ticks_ % kMaintainTicks == 0) {
         watch_capacity();

@@ -60,7 +60,7 @@ void Admission::step(const std::shared_ptr<Joining>& joining, std::uint64_t now_
     if (it.over) return;
     if (!leads()) return finish(it, redirect());
     // The first broker of a cluster sets the cluster version before it registers.
-    if (parts_.state.node(parts_.self.node) == nullptr) {
+    if (!parts_.state.is_served() || parts_.state.node(parts_.self.node) == nullptr) {
         return finish(it, {.kind = JoinAnswer::Kind::kNotNow, .text = "the cluster is starting"});
     }
     if (!may_join(it)) return;

@@ -30,8 +30,8 @@ Result<MemberFile> begin(const MemberOptions& options) {
     return file;
 }
 
-// Creates both stores, and sets the cluster version of `file` to that of their content.
-Status make_stores(const MemberOptions& options, MemberFile& file, const MakeFirstContent& make) {
+Status make_stores(const MemberOptions& options, const MemberFile& file,
+                   const MakeFirstContent& make) {
     const raft_storage::Options raft = raft_store_options(options, file.cluster);
     const replica_store::Options replicas = replica_store_options(options, file.cluster);
     // Nobody has been told anything of what an earlier try has left.
@@ -43,7 +43,6 @@ Status make_stores(const MemberOptions& options, MemberFile& file, const MakeFir
     if (!content) return content.error();
     if (const auto fault = cluster::fault_of(content->metadata))
         return Error{Errc::kInvalidArgument, "first content: " + *fault};
-    file.cluster_version = cluster::version_state(content->metadata).current;
     WALRUS_RETURN_IF_ERROR((*store)->adopt(content->records));
     WALRUS_RETURN_IF_ERROR((*store)->close());
     const std::string snapshot = cluster::encode(content->metadata);
@@ -62,7 +61,7 @@ Status make_first_member(const MemberOptions& given, const MakeFirstContent& mak
                              : format_raft_store(options, file->cluster, {.voters = {options.id}});
     if (!made) return made;
     file->phase = MemberPhase::kMade;
-    if (!options.hold_cluster_version) file->cluster_version = options.max_cluster_version;
+    file->cluster_version = options.max_cluster_version;
     return write_member_file(*options.env, options.directory, *file);
 }
 

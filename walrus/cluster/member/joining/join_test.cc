@@ -314,7 +314,7 @@ TEST(MemberFileTest, WhatWasWrittenIsRead) {
 TEST(MemberFileTest, AFileOfAnOlderBuildIsReadAndMarked) {
     std::string bytes = encode({.phase = MemberPhase::kMade, .cluster = 5, .node = 2});
     EXPECT_FALSE(decode_member_file(bytes).value().of_older_build);
-    bytes.resize(bytes.size() - 4);
+    bytes.resize(bytes.size() - 8);  // Without the cluster version and the checksum.
     bytes[4] = 1;
     std::byte sum[4];
     store_le(sum, crc32c(as_bytes(bytes)));

@@ -38,7 +38,6 @@ public:
         deadline_ms_ = loop_.now_ms() + options_.join_timeout_ms;
         latest_deadline_ms_ = deadline_ms_ + kMaxDnsWaitMs;
         last_error_ = {Errc::kTimeout, "no broker responded"};
-        max_version_ = options_.max_cluster_version;
         ask(addresses_.front());
     }
 
@@ -82,7 +81,7 @@ private:
                                     .peer_address = options_.peer_address,
                                     .text_address = options_.text_address,
                                     .kafka_address = options_.kafka_address,
-                                    .max_cluster_version = max_version_};
+                                    .max_cluster_version = options_.max_cluster_version};
         transport_.ask(address, encode(question),
                        std::min(deadline_ms_ - now, options_.propose_timeout_ms + 1000),
                        [self = shared_from_this(), address](const Result<std::string>& answer) {
@@ -115,15 +114,6 @@ private:
         const Result<JoinAnswer> answer = decode_join_answer(*bytes);
         if (!answer) return finish(answer.error());
         using AnswerKind = JoinAnswer::Kind;
-        // A broker without cluster versions understands only the question that it would ask itself.
-        // Any other broker gets the full question again.
-        const cluster::ClusterVersion asked =
-            std::exchange(max_version_, options_.max_cluster_version);
-        if (answer->kind == AnswerKind::kRefused && answer->code == Errc::kUnsupported &&
-            asked > cluster::kClusterVersion1) {
-            max_version_ = cluster::kClusterVersion1;
-            return ask(address);
-        }
         switch (answer->kind) {
             case AnswerKind::kRefused: return finish(Error{answer->code, "join: " + answer->text});
             case AnswerKind::kNotNow:
@@ -167,7 +157,6 @@ private:
     std::uint64_t cluster_ = 0;
     cluster::BootId boot_ = 0;
     cluster::DiskId disk_ = 0;
-    cluster::ClusterVersion max_version_ = 0;  // What the next question announces.
 };
 
 }  // namespace

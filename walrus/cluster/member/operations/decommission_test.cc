@@ -26,10 +26,8 @@ struct OperatedCluster : TestMembers {
     // It is empty at first, and then "ok: MESSAGE" or the error.
     using Response = std::shared_ptr<std::string>;
 
-    explicit OperatedCluster(NodeId size, bool has_racks = false,
-                             cluster::ClusterVersion version = cluster::kMaxClusterVersion)
+    explicit OperatedCluster(NodeId size, bool has_racks = false)
         : TestMembers(testing::test_seed()) {
-        defaults().max_cluster_version = version;
         for (NodeId id = 1; id <= size; ++id) {
             if (has_racks) node(id).options.rack = std::to_string(id % 3);
             EXPECT_TRUE(id == 1 ? bootstrap(id) : join(id, address_of(1)));
@@ -356,17 +354,6 @@ TEST(UncleanSealTest, TheMetadataKeepsASegmentWithALiveReplicaAndTheLogStart) {
     apply(cluster::SetNodeState{3, NodeState::kDown, state.node(3)->version});
     EXPECT_EQ(apply(discard), cluster::Outcome::kApplied);
     EXPECT_EQ(state.topic(id)->log_start_offset(), Offset{5});
-}
-
-TEST(UncleanSealTest, SealedSegmentsStayBeforeClusterVersion7) {
-    OperatedCluster brokers(4, false, cluster::kClusterVersion6);
-    const cluster::TopicId id = brokers.fill({3});
-    brokers.lose({3});
-    EXPECT_THAT(brokers.await(brokers.seal()), HasSubstr("requires cluster version 7"));
-    const cluster::UncleanSeal discard{
-        .key = {id, 1}, .expect_epoch = brokers.state().topic(id)->first().epoch, .reason = "lost"};
-    EXPECT_EQ(brokers.propose(2, discard)->outcome, cluster::Outcome::kWrongState);
-    EXPECT_THAT(brokers.await(brokers.remove(1)), StartsWith("ok"));
 }
 
 }  // namespace

@@ -202,8 +202,6 @@ void Decommissioner::roll_back(const cluster::Node& broker, Job& job) {
 }
 
 bool Decommissioner::record(NodeId broker, const std::string& text) {
-    // A controller of an earlier release would not delete the entry when it undrains the broker.
-    if (context_.state.cluster_version() < cluster::kClusterVersion7) return true;
     std::string name = cluster::decommission_note(broker);
     if (context_.state.note(name).text == text) return true;
     pending_.propose(context_, cluster::SetNotes{{{std::move(name), text}}});

@@ -28,9 +28,7 @@ std::vector<cluster::NodeId> unavailable_brokers(const cluster::ClusterState& st
 
 bool is_only_in_bucket(const cluster::ClusterState& state, const cluster::Topic& topic,
                        const cluster::Segment& segment) {
-    if (!has_no_live_replica(state, segment) ||
-        state.cluster_version() < cluster::kClusterVersion7 ||
-        cluster::is_unused_output(state, topic))
+    if (!has_no_live_replica(state, segment) || cluster::is_unused_output(state, topic))
         return false;
     const cluster::Topic& partition =
         topic.is_companion() ? *cluster::compacted_partition(state, topic) : topic;

@@ -286,9 +286,7 @@ bool UncleanSealer::discard_segments(const cluster::Topic& stored) {
             break;
         }
         if (!are_named(stuck->awaited)) continue;
-        needs_upgrade_ = is_sealed && stuck->kept.holders.empty() &&
-                         context_.state.cluster_version() < cluster::kClusterVersion7;
-        if (needs_upgrade_ || pending_.count() >= kCommandsPerStep) break;
+        if (pending_.count() >= kCommandsPerStep) break;
         discard({.key = {stored.id, number},
                  .expect_epoch = segment.epoch,
                  .content = stuck->kept.content,
@@ -366,13 +364,6 @@ Result<std::string> UncleanSealer::report(const cluster::Topic& partition) const
         !context_.state.note(cluster::kDamageNote).text.empty())
         parts.emplace_back(
             "some objects are missing or corrupt, so run `walrus-cli checkpoints verify`");
-    if (needs_upgrade_) {
-        parts.push_back(fmt::format(
-            "partition {} has sealed segments without a live replica, and discarding them requires "
-            "cluster version 7; delete their records or the topic instead",
-            partition.name));
-        if (!was_needed_) return Error{Errc::kInvalidArgument, parts.back()};
-    }
     if (parts.empty() && was_needed_)
         parts.push_back(
             fmt::format("partition {} was sealed, and no records were lost", partition.name));

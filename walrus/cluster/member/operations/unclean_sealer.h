@@ -83,7 +83,6 @@ private:
     // The leader can replace a discarded segment by a copy from the bucket before the report.
     std::shared_ptr<DiscardedRanges> discarded_ = std::make_shared<DiscardedRanges>();
     bool was_needed_ = false;
-    bool needs_upgrade_ = false;  // A sealed segment is lost, and cannot be discarded yet.
 };
 
 }  // namespace walrus::member

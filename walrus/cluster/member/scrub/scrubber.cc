@@ -234,7 +234,7 @@ void Scrubber::forget_repaired(const cluster::SegmentKey& key) {
 // --- the file ---
 
 bool Scrubber::needs_saving() const {
-    return position_ != saved_ && parts_.state.cluster_version() >= cluster::kClusterVersion5;
+    return position_ != saved_;
 }
 
 void Scrubber::save() {

@@ -139,13 +139,5 @@ TEST_F(ScrubberTest, AThrottledPassContinuesAcrossRestarts) {
     EXPECT_NE(status(1).completed_ms, 0U);
 }
 
-TEST_F(ScrubberTest, BelowClusterVersion5OnlyTheLocalBrokerIsScrubbed) {
-    members_.defaults().max_cluster_version = cluster::kClusterVersion4;
-    fill({1, 2, 3});
-    EXPECT_EQ(start_pass(2).error().code, Errc::kBusy);
-    EXPECT_EQ(run_pass(1).replicas, 3U);
-    EXPECT_FALSE(members_.node(1).disk->exists("member/scrub"));
-}
-
 }  // namespace
 }  // namespace walrus::member

@@ -247,8 +247,8 @@ void ShardSet::send_facts() {
     for (const auto& each : shards_) each->updates.send({.facts = now});
 }
 
-bool ShardSet::tick(std::uint64_t wall_ms) {
-    if (shards_.empty()) return true;
+void ShardSet::tick(std::uint64_t wall_ms) {
+    if (shards_.empty()) return;
     cluster::RepairShares shares{0, 0};
     const auto count = [&](cluster::RepairStats& before, const cluster::RepairStats& now) {
         shares.receiving += is_repairing(before.received, now.received);
@@ -263,10 +263,8 @@ bool ShardSet::tick(std::uint64_t wall_ms) {
     shares = {std::max(shares.receiving, 1U), std::max(shares.sending, 1U)};
     segments_->share_repair_rates(shares);
     const auto now = std::make_shared<const ClusterFacts>(facts());
-    bool is_responsive = true;
     for (const auto& each : shards_) {
         const std::uint64_t missed = each->unanswered_ticks++;
-        is_responsive = is_responsive && missed < kStalledTicks;
         router_->set_stalled(each->number, missed >= kStalledTicks);
         if (missed == kStalledTicks)
             log(LogLevel::kWarn,
@@ -285,7 +283,6 @@ bool ShardSet::tick(std::uint64_t wall_ms) {
             handle.to_main->flush(false);
         });
     }
-    return is_responsive;
 }
 
 void ShardSet::add_health(ShardHealth& sum) const {

@@ -61,8 +61,7 @@ public:
     std::uint32_t shard_of(cluster::TopicId id) const { return map_.shard_of(id); }
     ShardLink link(std::uint32_t number);
 
-    // Returns false if a shard has not responded for about two seconds.
-    bool tick(std::uint64_t wall_ms);
+    void tick(std::uint64_t wall_ms);
     void send_facts();
     void expect_restart();
     // The main loop must hold this lock while it changes the metadata

@@ -11,7 +11,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     using namespace walrus;
     using namespace walrus::cluster;
     Bytes input{reinterpret_cast<const std::byte*>(data), size};
-    TestState t;
+    TestState t(3, kClusterVersion1);  // The commands may raise the version.
     t.create();
     while (input.size() >= 2) {
         const std::size_t length =

@@ -13,10 +13,7 @@ protected:
     static constexpr SegmentNumber kSealed = 1;
     static constexpr SegmentNumber kOpen = 2;
 
-    CompletenessTest() {
-        EXPECT_EQ(seal(kSealed, TestState::all_three()), Outcome::kApplied);
-        set_version(kClusterVersion9);
-    }
+    CompletenessTest() { EXPECT_EQ(seal(kSealed, TestState::all_three()), Outcome::kApplied); }
 
     void set_version(ClusterVersion version) {
         t_.run(set_version_state(

@@ -22,7 +22,6 @@ void remote_log_memory(benchmark::State& state) {
     const std::uint64_t objects = kMeasuredExtents / partitions;
     while (state.KeepRunning()) {
         TestState t;
-        t.run(set_version_state({.current = kClusterVersion6, .target = kClusterVersion6}));
         std::vector<TopicId> topics(partitions);
         for (std::uint32_t i = 0; i < partitions; ++i)
             topics[i] = t.create("t" + std::to_string(i), {});

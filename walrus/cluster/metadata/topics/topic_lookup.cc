@@ -63,8 +63,4 @@ bool may_clean_up(const ClusterData& data, const Topic& partition) {
            has_same_cleanup(data.topics.at(first->second).config, partition.config);
 }
 
-Index cleanup_condition(const ClusterState& state, const Topic& partition) {
-    return state.cluster_version() >= kClusterVersion7 ? partition.version : 0;
-}
-
 }  // namespace walrus::cluster

@@ -30,10 +30,9 @@ bool has_sealed_records(const ClusterData& data, const std::vector<TopicId>& par
 
 // Returns true if retention and compaction may delete records of the partition.  They must not do
 // so while it has another config than its topic reports, or while clients cannot see it.
+// A command that either has derived from the config carries the partition's version as its
+// `config_version`.  Unless that is 0, the command is applied only if the partition still has that
+// version and this function returns true.
 bool may_clean_up(const ClusterData& data, const Topic& partition);
-// Returns the `config_version` of a command that retention or compaction has derived from the
-// partition's config.  Unless it is 0, the command is applied only if the partition still has that
-// config and may_clean_up() holds.  It also works with the state of a shard.
-Index cleanup_condition(const ClusterState& state, const Topic& partition);
 
 }  // namespace walrus::cluster

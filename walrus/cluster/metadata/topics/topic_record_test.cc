@@ -17,7 +17,6 @@ class TopicRecordTest : public ::testing::Test {
 protected:
     static constexpr std::uint32_t kWide = kTopicSlicePartitions + 40;
 
-    TopicRecordTest() { t_.run(set_version_state({kClusterVersion7, kClusterVersion7})); }
     void TearDown() override { EXPECT_EQ(fault_of(data()).value_or(""), ""); }
 
     static TopicConfig keeping(std::uint64_t retention_ms) {
@@ -79,7 +78,7 @@ TEST_F(TopicRecordTest, RetentionThatWasDecidedOnAnEarlierConfigDeletesNothing) 
     next_slice();
     const Topic& late = partition(1);
     seal_records(late.id);
-    const Index decided = cleanup_condition(t_.state, late);
+    const Index decided = late.version;
     ASSERT_TRUE(t_.run(alteration({keeping(0)})).applied());
     ASSERT_EQ(late.config.retention.max_age_ms, 1'000U) << "the change needs a second slice";
     for (int slice = 0; slice < 2; ++slice) {
@@ -90,7 +89,7 @@ TEST_F(TopicRecordTest, RetentionThatWasDecidedOnAnEarlierConfigDeletesNothing) 
         next_slice();
     }
     EXPECT_EQ(late.log_start_offset(), Offset{0});
-    EXPECT_TRUE(t_.run(DropSegments{late.id, 2, cleanup_condition(t_.state, late)}).applied());
+    EXPECT_TRUE(t_.run(DropSegments{late.id, 2, late.version}).applied());
 }
 
 TEST_F(TopicRecordTest, ACompactionThatBeganUnderAnEarlierConfigIsNotUsed) {

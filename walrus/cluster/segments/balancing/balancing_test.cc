@@ -15,7 +15,6 @@ namespace {
 struct RackedCluster : TestState {
     RackedCluster(std::string_view racks, int partitions)
         : TestState(static_cast<NodeId>(racks.size())) {
-        run(set_version_state({.current = kClusterVersion4, .target = kClusterVersion4}));
         for (NodeId id = 1; id <= racks.size(); ++id)
             run(announce_rack(id, racks.substr(id - 1, 1)));
         for (int i = 0; i < partitions; ++i) ids.push_back(create(std::to_string(i)));

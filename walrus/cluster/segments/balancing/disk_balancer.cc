@@ -26,7 +26,7 @@ void DiskBalancer::begin_scan() {
     const bool are_all_live = std::ranges::all_of(state_.data().nodes, [](const auto& entry) {
         return entry.second.state == NodeState::kLive || entry.second.state == NodeState::kRemoved;
     });
-    if (!are_all_live || state_.cluster_version() < kClusterVersion4) return reset();
+    if (!are_all_live) return reset();
     counted_ = empty_loads(state_.data());
     std::erase_if(moves_, [&](const auto& entry) {
         const Segment* const segment = state_.segment(entry.first);

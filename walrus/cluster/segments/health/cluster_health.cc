@@ -52,10 +52,6 @@ ClusterHealth::ClusterHealth(NodeId self, const ClusterState& state, std::uint32
 
 // --- inputs ---
 
-void ClusterHealth::on(NodeId from, const NodeHeartbeat& heartbeat) {
-    on(from, HealthHeartbeat{.boot = heartbeat.boot});
-}
-
 void ClusterHealth::on(NodeId from, HealthHeartbeat heartbeat) {
     Broker& broker = brokers_[from];
     if (broker.boot != heartbeat.boot) broker = {.boot = heartbeat.boot};
@@ -104,8 +100,7 @@ void ClusterHealth::tick(bool is_controller) {
         }
     }
     brokers_.at(self_).heard_at = ++ticks_;
-    if (state_.cluster_version() < kClusterVersion5 || mutant_on(Mutant::kSickCountsAsHealthy))
-        return;
+    if (mutant_on(Mutant::kSickCountsAsHealthy)) return;
     observe_self(is_controller);
     for (auto& [id, broker] : brokers_) {
         const bool is_running = !broker.is_lost && shortest_silence(id) < timeout_ / 2;
@@ -339,7 +334,7 @@ bool ClusterHealth::may_lead(NodeId node) const {
 bool ClusterHealth::has_applied(NodeId node, Index index) const {
     const Broker* const broker = find(node);
     const Index applied = broker == nullptr ? 0 : broker->report.applied_index;
-    return applied == 0 || applied >= index;  // A NodeHeartbeat has no index.
+    return applied == 0 || applied >= index;  // It is 0 before the first heartbeat.
 }
 
 BrokerConditions ClusterHealth::conditions() const {

@@ -44,7 +44,6 @@ public:
     void set_voters(const std::vector<NodeId>& voters) { voters_ = voters; }
     // Records that this broker has received or decoded a further part of a metadata snapshot.
     void note_snapshot_progress() { ++snapshot_steps_; }
-    void on(NodeId from, const NodeHeartbeat& heartbeat);
     void on(NodeId from, HealthHeartbeat heartbeat);
     void on(NodeId from, DiskReport report) { disks_.set(from, std::move(report)); }
     // Records that the broker's process has ended.  Its next heartbeat revokes that.

@@ -18,7 +18,6 @@ namespace {
 class SickBroker : public ::testing::TestWithParam<NodeId> {
 protected:
     SickBroker() {
-        nodes_.set_cluster_version(kClusterVersion5);
         for (NodeId i = 0; i < 2 * GetParam(); ++i) create(1 + i % GetParam());
         nodes_.lose = [this](const Message& message) {
             return blocked_.contains({message.from, message.to});
@@ -92,7 +91,6 @@ TEST_P(SickBroker, AHungDiskLosesItsLeadersAndGetsThemBackOnlyAfterProbation) {
 
 TEST(SickReplica, KeepsItsRecordsUntilTheSegmentIsFullyReplicated) {
     TestNodes nodes{3, {.controller = {.suspect_ticks = 30}}};
-    nodes.set_cluster_version(kClusterVersion5);
     const TopicConfig config;
     const auto first = place_segment(nodes.state().data(), {.config = config, .leader = 3});
     const TopicId id = nodes.apply(CreateTopic{"t", config, first.value()}).topic;
@@ -224,7 +222,6 @@ TEST_P(SickBroker, AModeratelySlowDiskDoesNotHideAHungOne) {
 
 TEST(DeadLearner, DoesNotKeepAHungVoterInItsRoles) {
     TestNodes nodes(4, {.controller = {.suspect_ticks = 30}});
-    nodes.set_cluster_version(kClusterVersion5);
     for (NodeId id = 1; id <= 4; ++id) nodes.node(id).set_voters({1, 2, 3});
     const TopicId topic = nodes.create_topic(3);
     nodes.stop(4);
@@ -237,7 +234,6 @@ TEST(DeadLearner, DoesNotKeepAHungVoterInItsRoles) {
 
 TEST(NeededBroker, IsExcludedLessOftenIfItsLongStallsKeepEnding) {
     TestNodes nodes(3);
-    nodes.set_cluster_version(kClusterVersion5);
     ClusterHealth health(1, nodes.state(), 30);
     const HealthHeartbeat healthy{.boot = 1, .applied_index = nodes.state().applied_index()};
     const auto is_excluded_during_stall = [&] {
@@ -308,7 +304,6 @@ INSTANTIATE_TEST_SUITE_P(Brokers, SickBroker, ::testing::Values(3, 5));
 
 TEST(RingOfFive, KeepsItsControllerAndTheControllersNeighbours) {
     TestNodes nodes(5, {.controller = {.suspect_ticks = 30}});
-    nodes.set_cluster_version(kClusterVersion5);
     nodes.run(40);
     nodes.lose = [](const Message& message) {
         return message.from % 5 + 1 != message.to && message.to % 5 + 1 != message.from;
@@ -322,7 +317,6 @@ TEST(RingOfFive, KeepsItsControllerAndTheControllersNeighbours) {
 
 TEST(StuckMetadata, IsReportedByTheBrokerThatIsBehind) {
     TestNodes nodes(3);
-    nodes.set_cluster_version(kClusterVersion5);
     ClusterHealth health(3, nodes.state(), 30);
     for (int i = 0; i < 70; ++i) {
         EXPECT_TRUE(i > 55 || health.sick().empty());
@@ -336,7 +330,6 @@ TEST(StuckMetadata, IsReportedByTheBrokerThatIsBehind) {
 
 TEST(PausedBroker, DoesNotMistakeItsOwnSilenceForABlockedLink) {
     TestNodes nodes(3);
-    nodes.set_cluster_version(kClusterVersion5);
     ClusterHealth health(3, nodes.state(), 30);
     HealthHeartbeat heartbeat{.boot = 1, .applied_index = nodes.state().applied_index()};
     const auto run = [&](int ticks) {
@@ -406,7 +399,6 @@ TEST(SlowFollower, CatchesUpFromTheDiskAfterOneRollover) {
     SegmentNodeOptions options{.leader = {.max_window_bytes = 1'000, .max_catch_up_bytes = 100}};
     options.send_window = {200, 200};
     TestNodes nodes(3, options);
-    nodes.set_cluster_version(kClusterVersion5);
     const TopicId topic = nodes.create_topic(2);
     nodes.disk(3).write_ticks = 15;
     for (int i = 0; i < 200; ++i) {

@@ -155,7 +155,8 @@ TEST_F(RepairPlannerTest, RetentionBoundsItsProposalsAndContinuesWhenTheyAreAppl
     tick(10);
     ASSERT_FALSE(out_.proposals.empty());
     EXPECT_EQ(out_.proposals.front(),
-              CommandBody(DropSegments{large, 1 + RetentionPlanner::kMaxSegmentsPerProposal}));
+              CommandBody(DropSegments{large, 1 + RetentionPlanner::kMaxSegmentsPerProposal,
+                                       test_.state.topic(large)->version}));
     complete_everything();
     EXPECT_EQ(max_proposals_, RetentionPlanner::kMaxProposals);
     for (const auto& [id, topic] : test_.state.data().topics) EXPECT_EQ(topic.segments.size(), 1U);
@@ -163,7 +164,6 @@ TEST_F(RepairPlannerTest, RetentionBoundsItsProposalsAndContinuesWhenTheyAreAppl
 
 TEST_F(RepairPlannerTest, ReadSegmentsStayIfAGroupIsResetBeforeTheirDeletionIsApplied) {
     const TopicId topic = create(5, {.retention = {.reclaim_read = true}});
-    test_.run(set_version_state({.current = kClusterVersion9, .target = kClusterVersion9}));
     const auto commit = [&](std::uint64_t offset) {
         test_.run(ChangeOffsets{{{"g", test_.state.applied_index(), {{topic, Offset{offset}}}}}});
     };

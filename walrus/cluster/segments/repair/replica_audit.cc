@@ -16,8 +16,7 @@ constexpr std::size_t kMaxWaitingProofs = 32'768;
 constexpr std::size_t kMaxAuditsPerStep = 1'024;
 
 bool records_replicas(const ClusterState& state) {
-    return state.cluster_version() >= kClusterVersion9 &&
-           !mutant_on(Mutant::kIncompleteReplicaCounts);
+    return state.has(Feature::kIncompleteReplicas) && !mutant_on(Mutant::kIncompleteReplicaCounts);
 }
 
 }  // namespace

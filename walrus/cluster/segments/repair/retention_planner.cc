@@ -87,9 +87,8 @@ void RetentionPlanner::propose(const Topic& partition, SegmentNumber goal, Offse
     }
     proposed_[partition.id] = {goal, kept->first, partition.version, ticks_, read_end};
     const bool expires = kept != partition.segments.begin() && kept->second.base > needed;
-    DropSegments drop{partition.id, kept->first,
-                      expires ? cleanup_condition(state_, partition) : 0};
-    if (expires && state_.cluster_version() >= kClusterVersion9)
+    DropSegments drop{partition.id, kept->first, expires ? partition.version : 0};
+    if (expires && state_.has(Feature::kReadCondition))
         drop.read_end = std::min(read_end, kept->second.base);
     out.proposals.emplace_back(drop);
 }

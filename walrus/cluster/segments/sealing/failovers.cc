@@ -40,8 +40,7 @@ void describe_brokers(const ClusterState& state, const DiskReports& disks, const
         const ReplicaId* const replica = partition.last().replica(id);
         if (disks.is_full(id, partition.id)) full.insert(id);
         if (replica == nullptr && node.state == NodeState::kLive) spares.push_back({id, node.disk});
-        if (replica != nullptr && replica->disk == node.disk && node.state == NodeState::kDown &&
-            state.cluster_version() >= kClusterVersion7)
+        if (replica != nullptr && replica->disk == node.disk && node.state == NodeState::kDown)
             down.insert(id);
     }
     std::ranges::sort(spares, {}, [&](const ReplicaId& spare) {

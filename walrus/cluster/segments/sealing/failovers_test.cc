@@ -16,7 +16,6 @@ namespace {
 class ManyPartitions : public ::testing::Test {
 protected:
     ManyPartitions() {
-        nodes_.set_cluster_version(kClusterVersion3);
         nodes_.watch_proposals = [this](const std::vector<CommandBody>& proposals) {
             proposed_ += proposals.size();
             largest_burst_ = std::max(largest_burst_, proposals.size());
@@ -79,6 +78,7 @@ TEST_F(ManyPartitions, AreHandedOverAWindowAtATime) {
 
 TEST(EmptySegments, OfAnEarlierClusterVersionAreRemovedAndReadsSkipTheGaps) {
     TestNodes nodes(3);
+    nodes.set_cluster_version(kClusterVersion2);
     const TopicId id = nodes.create_topic(1);
     const auto roll_over = [&] {
         nodes.node(nodes.last(id).leader.node).transfer(id, kNobody);
@@ -89,7 +89,7 @@ TEST(EmptySegments, OfAnEarlierClusterVersionAreRemovedAndReadsSkipTheGaps) {
         for (int i = 0; i < 3; ++i) roll_over();
     }
     ASSERT_EQ(nodes.state().topic(id)->segments.size(), 10U);
-    nodes.set_cluster_version(kClusterVersion3);
+    nodes.set_cluster_version(kMaxClusterVersion);
     nodes.run(200);
     const Topic& topic = *nodes.state().topic(id);
     EXPECT_EQ(topic.segments.size(), 4U);

@@ -25,6 +25,7 @@ RestoredReplica restore(const SegmentKey& key, const TestDisk::Copy& copy) {
 
 TestNodes::TestNodes(NodeId count, const SegmentNodeOptions& options)
     : options_(options), state_(std::make_unique<ClusterState>()) {
+    set_cluster_version(kMaxClusterVersion);
     for (NodeId id = 1; id <= count; ++id) start(id);
     members_.at(1).node->set_controller(true);
 }

@@ -8,13 +8,13 @@
 
 namespace walrus::node::kafka {
 
-// Returns null if the cluster has no share groups yet.
+// Returns null if the broker is starting or shutting down.
 inline broker::ShareGroups* available_share_groups(const Context& context) {
     broker::ShareGroups* const groups = context.broker.share_groups();
-    return groups != nullptr && groups->is_available() ? groups : nullptr;
+    return groups != nullptr && groups->is_open() ? groups : nullptr;
 }
 
-// Checks the ACLs, the id, the cluster version, and that this broker is the coordinator.
+// Checks the ACLs, the id, and that this broker is the coordinator.
 inline ErrorCode share_coordinator_error(const Context& context, const Asker& asker,
                                          Operation operation, const std::string& group) {
     if (!asker.may(operation, Resource::kGroup, group)) return ErrorCode::kGroupAuthorizationFailed;
@@ -22,14 +22,12 @@ inline ErrorCode share_coordinator_error(const Context& context, const Asker& as
     if (is_available && (group.empty() || group.size() > context.options.groups.max_id_bytes))
         return ErrorCode::kInvalidGroupId;
     if (const ErrorCode error = context.groups.refusal(); error != ErrorCode::kNone) return error;
-    return is_available ? ErrorCode::kNone : ErrorCode::kUnsupportedVersion;
+    return is_available ? ErrorCode::kNone : ErrorCode::kCoordinatorNotAvailable;
 }
 
 // Returns a message for the errors whose names do not tell the user what to do.
 inline std::optional<std::string> share_error_message(ErrorCode error) {
     switch (error) {
-        case ErrorCode::kUnsupportedVersion:
-            return "share groups need cluster version 6; upgrade all brokers";
         case ErrorCode::kGroupIdNotFound: return "there is no share group with this id";
         case ErrorCode::kNonEmptyGroup: return "the share group has members; stop them first";
         case ErrorCode::kPolicyViolation:

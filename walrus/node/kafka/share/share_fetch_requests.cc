@@ -48,7 +48,7 @@ Response share_response(const Context& context, const broker::ShareResult& resul
 template <class Response>
 void execute_share_request(const Context& context, broker::ShareRequest request, Call call) {
     broker::ShareGroups* const groups = available_share_groups(context);
-    ErrorCode error = groups == nullptr ? ErrorCode::kUnsupportedVersion : ErrorCode::kNone;
+    ErrorCode error = groups == nullptr ? ErrorCode::kBrokerNotAvailable : ErrorCode::kNone;
     if (!call.asker.may(Operation::kRead, Resource::kGroup, request.fetch.group_id.value_or("")))
         error = ErrorCode::kGroupAuthorizationFailed;
     if (error != ErrorCode::kNone)

@@ -50,7 +50,6 @@ void BucketChecker::configure(BrokerSettings& settings) {
             if (random.chance(1, 4)) remote.scrub_bytes_per_second = 20'000;
             if (random.chance(1, 4)) remote.return_bytes_per_second = 20'000;
         };
-    if (settings.max_version < cluster::kClusterVersion6) return;
     config.topic_defaults.push_back({"remote.storage.enable", "true"});
     config.topic_defaults.push_back({"local.retention.ms", context_.one_in(2) ? "0" : "1000"});
 }
@@ -107,9 +106,8 @@ std::vector<const CheckpointImage*> BucketChecker::kept() const {
 
 std::string BucketChecker::check_placement(BrokerCluster& cluster) const {
     const auto& partitions = cluster.first_member().member().state().data().topics;
-    // Older clusters have no default local retention, and many partitions roll over too slowly.
-    const bool offloads_all = offloads_quiet_ && partitions.size() < 30 &&
-                              cluster.settings().max_version >= cluster::kClusterVersion6;
+    // Many partitions roll over too slowly.
+    const bool offloads_all = offloads_quiet_ && partitions.size() < 30;
     for (const auto& [id, partition] : partitions) {
         if (partition.is_companion()) continue;
         const bool is_tiered =

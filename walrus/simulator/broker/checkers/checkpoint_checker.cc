@@ -115,7 +115,6 @@ void CheckpointChecker::check_transactions(const CheckpointImage& checkpoint,
 // The end offsets are taken last, and a record beyond them was acknowledged even later.
 std::uint64_t CheckpointChecker::latest_cut_ms(const CheckpointImage& checkpoint) const {
     std::uint64_t cut_ms = checkpoint.written_ms;
-    if (checkpoint.version < cluster::kClusterVersion8) return cut_ms;  // It pins nothing.
     for (const auto& [name, watched] : changing_) {
         for (const AcknowledgedRecord& record : watched.model->records) {
             const PartitionImage* const partition = checkpoint.find(name, record.partition);

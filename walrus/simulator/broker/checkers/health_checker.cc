@@ -83,9 +83,8 @@ std::string check_health(BrokerCluster& cluster) {
     if (count.facts().under_replicated > 0) return "a segment is under-replicated";
     for (const auto& [id, partition] : state.data().topics)
         if (cluster::has_reassignment(partition.config)) return "a reassignment has not finished";
-    // Below cluster version 7, an interrupted deletion leaves orphaned partitions.
-    for (const broker::TopicWarning& warning : broker::topic_warnings(state))
-        if (cluster.settings().max_version >= cluster::kClusterVersion7) return warning.message;
+    if (const auto warnings = broker::topic_warnings(state); !warnings.empty())
+        return warnings.front().message;
 
     for (BrokerHost* const host : cluster.members())
         if (host->member().state().state_hash() != state.state_hash())

@@ -7,7 +7,6 @@
 #include <cstdint>
 #include <map>
 #include <string_view>
-#include <vector>
 
 #include "walrus/simulator/broker/broker_host.h"
 
@@ -33,10 +32,6 @@ public:
     std::uint64_t last_history_hash() const;
 
 private:
-    // Each returns what an older release could not read, or "" if it could read everything.
-    std::string too_new_in_raft_frame(std::string_view frame) const;
-    std::string too_new_in_command(std::string_view bytes) const;
-    std::string too_new_in_entries(const std::vector<cluster::Note>& entries) const;
     // Records a violation unless `too_new` is empty.
     void reject(const BrokerHost& writer, const std::string& too_new);
 

@@ -16,9 +16,8 @@ constexpr std::uint64_t kDefaultRetentionMs = 604'800'000;
 
 TopicOperator::TopicOperator(BrokerCluster& cluster, std::string topic)
     : cluster_(cluster), context_(cluster.context()), topic_(std::move(topic)) {
-    if (starts_with_records_) auditor_.emplace(cluster, topic_, model_);
-    if (starts_with_records_ && cluster.bucket() != nullptr)
-        cluster.bucket()->checkpoints().watch(topic_, model_);
+    auditor_.emplace(cluster, topic_, model_);
+    if (cluster.bucket() != nullptr) cluster.bucket()->checkpoints().watch(topic_, model_);
     step();
 }
 
@@ -161,7 +160,7 @@ void TopicOperator::check_view(BrokerHost& host) {
                           "partition {} deletes by another retention than its topic reports",
                           partition->name);
     }
-    if (starts_with_records_ && !model_.explains_partitions(shown->spec.partitions))
+    if (!model_.explains_partitions(shown->spec.partitions))
         context_.fail("topic-torn",
                       "broker {} shows {} partitions of {}, which no request asked for", host.id(),
                       shown->spec.partitions, topic_);
@@ -183,7 +182,7 @@ std::string TopicOperator::check_outcome() {
         first == nullptr
             ? model_.find_lost_request(0, 0)
             : model_.find_lost_request(record->partition_count, first->config.retention.max_age_ms);
-    if (lost != nullptr && (starts_with_records_ || lost->kind != TopicRequest::Kind::kDelete))
+    if (lost != nullptr)
         context_.fail("operation-lost", "the request for {} at {} ms", topic_, lost->sent_ms);
     return "";
 }

@@ -37,8 +37,6 @@ private:
     BrokerCluster& cluster_;
     SimContext& context_;
     const std::string topic_;
-    // Below cluster version 7, an interrupted deletion leaves a smaller topic.
-    const bool starts_with_records_ = cluster_.settings().max_version >= cluster::kClusterVersion7;
     TopicModel model_;
     std::optional<TopicAuditor> auditor_;
     std::deque<ClientConnection> connections_;

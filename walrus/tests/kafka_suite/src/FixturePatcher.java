@@ -77,7 +77,7 @@ public final class FixturePatcher {
             "if (Wording.defer($1, $2)) return;");
         replace(KIT + "SslManager", "createSslConfig", "return new java.util.HashMap();");
         var kit = KIT + "KafkaClusterTestKit";
-        replace(kit, "format", "Hooks.format(brokers.values(), nodes.bootstrapMetadata());");
+        replace(kit, "format", "");
         replace(kit, "waitForReadyBrokers", "Hooks.awaitBrokers(brokers.values());");
         prepend(kit, "close", "Hooks.destroy(brokers.values());");
         var cluster = KIT + "ClusterInstance";

@@ -32,7 +32,6 @@ import org.apache.kafka.image.MetadataImage;
 import org.apache.kafka.image.MetadataProvenance;
 import org.apache.kafka.metadata.BrokerState;
 import org.apache.kafka.metadata.KRaftMetadataCache;
-import org.apache.kafka.metadata.bootstrap.BootstrapMetadata;
 import org.apache.kafka.server.authorizer.AclCreateResult;
 import org.apache.kafka.server.authorizer.AclDeleteResult;
 import org.apache.kafka.server.authorizer.Authorizer;
@@ -47,15 +46,6 @@ public final class Hooks {
     private static final long TIMEOUT_MS = 60_000;
     private static final Map<SocketServer, BrokerServer> OWNERS =
         Collections.synchronizedMap(new WeakHashMap<>());
-
-    /** In Walrus, the cluster version determines the feature levels. */
-    public static void format(Collection<BrokerServer> servers, BootstrapMetadata features)
-            throws IOException {
-        for (var server : servers)
-            WalrusCluster.of(server.sharedServer()).holdsVersion =
-                features.featureLevel("share.version") == 0
-                    || features.featureLevel("transaction.version") < 2;
-    }
 
     public static void start(BrokerServer server) throws Exception {
         WalrusCluster.of(server.sharedServer()).start(server.config());

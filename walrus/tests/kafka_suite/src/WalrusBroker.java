@@ -84,7 +84,6 @@ final class WalrusBroker {
             "--topic-default=default.replication.factor=" + config.defaultReplicationFactor(),
             "--topic-default=min.insync.replicas=" + config.getInt("min.insync.replicas")));
         if (first != this) command.add("--join=127.0.0.1:" + first.peerPort);
-        if (cluster.holdsVersion) command.add("--hold-cluster-version");
         command.addAll(translatedFlags(properties));
         command.addAll(listenerFlags(properties));
         // A restarted broker cannot become ready until the test has restarted a majority.

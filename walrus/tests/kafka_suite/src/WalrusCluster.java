@@ -22,8 +22,6 @@ final class WalrusCluster {
     final Path logs;
     /** The keys are the ids that the test uses. */
     final Map<Integer, WalrusBroker> brokers = new ConcurrentSkipListMap<>();
-    /** If true, the cluster stays at the oldest cluster version. */
-    volatile boolean holdsVersion;
     private WalrusBroker first;
     private Admin admin;
 
