@@ -57,7 +57,7 @@ class Deploy(unittest.TestCase):
         self.assertIn(f"\nappVersion: {version}\n", chart.read_text())
         operations = ROOT / "walrus" / "docs" / "operations"
         self.assertIn(f"-t walrus:{version} ", (operations / "kubernetes.md").read_text())
-        self.assertIn(f"\n| {version} |", (operations / "rolling-upgrade.md").read_text())
+        self.assertIn(f"\n| {version} |", (operations.parent / "CHANGELOG.md").read_text())
 
     def ship_manual(self, source: Path, destination: Path) -> subprocess.CompletedProcess[str]:
         return subprocess.run([sys.executable, "-B", ROOT / "scripts" / "ship_manual.py", source,
