@@ -1,6 +1,5 @@
 """A cluster of walrusd on this machine, whose nodes are killed and started again in turn."""
 
-import contextlib
 import itertools
 import sys
 import threading
@@ -10,8 +9,8 @@ from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[2] / "walrus" / "tests" / "e2e"))
 from lib import waiting  # noqa: E402
-from lib.ports import free_port as free_port  # noqa: E402
-from lib.walrusd_process import Walrusd  # noqa: E402
+from lib.cluster import Cluster  # noqa: E402
+from lib.ports import free_port as free_port  # noqa: E402,F401
 
 KILL_EVERY_S = 15
 
@@ -24,21 +23,15 @@ def until(what: str, condition: Callable[[], object], timeout_s: int = 180) -> N
 class Nodes:
     def __init__(self, program: str, count: int, directory: Path) -> None:
         self.program, self.count, self.directory = program, count, directory
-        self.ports = [(free_port(), free_port()) for _ in range(count)]
-        self.bootstrap = ",".join(f"127.0.0.1:{port}" for port, _ in self.ports)
-        self.running = [self.start(index) for index in range(count)]
+        self.cluster = Cluster(program, "--retention-check-interval-ms=2000",
+                               data_dir=directory / "data")
+        self.running = [self.cluster.add(node, log_file=directory / f"node{node}.log")
+                        for node in range(1, count + 1)]
+        self.bootstrap = ",".join(node.kafka for node in self.running)
         self.kills = 0
         self.ended = threading.Event()
         self.killer = threading.Thread(target=self.kill_in_turn)
         self.killer.start()
-
-    def start(self, index: int) -> Walrusd:
-        kafka, peers = self.ports[index]
-        entry = f"--join=127.0.0.1:{self.ports[0][1]}" if index else "--bootstrap"
-        return Walrusd(self.program, f"--node-id={index + 1}", entry, f"--kafka-port={kafka}",
-                       f"--raft-port={peers}", "--retention-check-interval-ms=2000",
-                       data_dir=self.directory / "data",
-                       log_file=self.directory / f"node{index + 1}.log")
 
     def kill_in_turn(self) -> None:
         for index in itertools.cycle(range(self.count)):
@@ -52,6 +45,4 @@ class Nodes:
     def close(self) -> None:
         self.ended.set()
         self.killer.join()
-        with contextlib.ExitStack() as stack:
-            for node in self.running:
-                stack.callback(node.close)
+        self.cluster.close()

@@ -7,8 +7,8 @@ import sys
 from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[2] / "walrus" / "tests" / "e2e"))
+from lib import cluster  # noqa: E402
 from lib.ports import free_port  # noqa: E402
-from lib.walrusd_process import Walrusd  # noqa: E402
 
 CONTROLLER_ID = 100
 # Each setting is Kafka's name, Walrus's name and the value.
@@ -111,26 +111,20 @@ class KafkaCluster(Cluster):
 class WalrusCluster(Cluster):
     def __init__(self, command: list[str], size: int, directory: Path) -> None:
         super().__init__(size, directory)
-        self.program, *self.flags = command
-        self.peer_ports = {broker: free_port() for broker in self.ports}
-        self.running: dict[int, Walrusd] = {}
+        self.brokers = cluster.Cluster(command[0], data_dir=directory / "data", wait=False)
+        self.flags = command[1:]
 
     def start(self, brokers: list[int]) -> None:
         for broker in brokers:
-            self.running[broker] = Walrusd(
-                self.program, f"--node-id={broker}", f"--kafka-port={self.ports[broker]}",
-                f"--raft-port={self.peer_ports[broker]}", "--monitor-check-ms=500",
-                "--bootstrap" if broker == 1 else f"--join=127.0.0.1:{self.peer_ports[1]}",
-                *(f"--{name}={value}" for _, name, value in self.settings), *self.flags,
-                data_dir=self.directory / "data", log_file=self.directory / f"broker{broker}.log",
-                wait=False)
+            self.brokers.add(broker, f"--kafka-port={self.ports[broker]}", "--monitor-check-ms=500",
+                             *(f"--{name}={value}" for _, name, value in self.settings),
+                             *self.flags, log_file=self.directory / f"broker{broker}.log")
         for broker in brokers:
-            self.running[broker].wait_until_ready()
+            self.brokers[broker].wait_until_ready()
 
     def stop(self, brokers: list[int], crash: bool) -> None:
         for broker in brokers:
-            self.running[broker].end(signal.SIGKILL if crash else signal.SIGTERM)
-            self.running.pop(broker).close()
+            self.brokers[broker].end(signal.SIGKILL if crash else signal.SIGTERM)
 
     def close(self) -> None:
-        self.stop(list(self.running), crash=True)
+        self.brokers.close()

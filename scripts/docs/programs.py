@@ -1,14 +1,16 @@
 """Runs walrusd and walrus-cli for the generated references, isolated from the user's settings."""
 
 import os
-import re
 import socket
 import struct
 import subprocess
-import tempfile
+import sys
 import urllib.request
 from pathlib import Path
 from typing import NamedTuple
+
+sys.path.append(str(Path(__file__).resolve().parents[2] / "walrus" / "tests" / "e2e"))
+from lib.cluster import Cluster  # noqa: E402
 
 TIMEOUT_S = 60
 CREATE_TOPICS, DESCRIBE_CONFIGS = 19, 32
@@ -50,7 +52,6 @@ class Response:
 class Broker(NamedTuple):
     kafka: str
     admin: str
-    peer: str
 
     def metrics(self) -> str:
         direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
@@ -96,7 +97,7 @@ class Broker(NamedTuple):
 
 
 class Programs:
-    """Owns a temporary directory and the brokers that run in it."""
+    """Runs the two programs, and owns the brokers that it starts."""
 
     def __init__(self) -> None:
         for variable in ("WALRUSD", "WALRUS_CLI"):
@@ -104,20 +105,16 @@ class Programs:
                 raise DocsError(f"{variable} must be the path of a built program")
         self.walrusd = Path(os.environ["WALRUSD"]).absolute()
         self.cli = Path(os.environ["WALRUS_CLI"]).absolute()
-        self.directory = tempfile.TemporaryDirectory(prefix="walrus-docs-")
-        self.path = Path(self.directory.name)
         self.environment = {name: value for name, value in os.environ.items()
                             if not name.startswith("WALRUS")}
-        self.processes: list[subprocess.Popen[str]] = []
+        self.cluster = Cluster(str(self.walrusd), "--config=/dev/null",
+                               environment=self.environment)
 
     def __enter__(self) -> "Programs":
         return self
 
     def __exit__(self, *_: object) -> None:
-        for process in self.processes:
-            process.kill()
-            process.communicate()
-        self.directory.cleanup()
+        self.cluster.close()
 
     def output(self, program: Path, *arguments: str, stdin: str = "") -> str:
         # The usage line has the name by which a program is called.
@@ -128,25 +125,10 @@ class Programs:
             raise DocsError(f"{program.name} {' '.join(arguments)} failed: {done.stderr}")
         return done.stdout
 
-    def start_broker(self, node_id: int, *flags: str) -> Broker:
-        config, log = self.path / "broker.toml", self.path / f"{node_id}.log"
-        config.write_text("text_port = 0\nkafka_port = 0\nadmin_port = 0\nraft_port = 0\n")
-        process = subprocess.Popen(
-            [self.walrusd, "--config", config, "--node-id", str(node_id), "--log-file", log,
-             *flags], cwd=self.path, env=self.environment, stdout=subprocess.PIPE, text=True)
-        self.processes.append(process)
-        assert process.stdout is not None
-        ready = re.search(r"kafka=(\S+) admin=(\S+)", process.stdout.readline())
-        if not ready:
-            raise DocsError(f"broker {node_id} did not start; its log is:\n{log.read_text()}")
-        command = self.output(self.cli, "--admin", ready[2], "cluster", "add", "99")
-        peer = re.search(r"--join (\S+)", command)
-        if not peer:
-            raise DocsError(f"`walrus-cli cluster add` printed no peer address: {command}")
-        return Broker(kafka=ready[1], admin=ready[2], peer=peer[1])
-
     def start_cluster(self) -> Broker:
         """Starts two brokers, because some metrics describe peers, and returns the first."""
-        first = self.start_broker(1)
-        self.start_broker(2, "--join", first.peer)
-        return first
+        try:
+            first, _ = self.cluster.form(2)
+        except AssertionError as error:
+            raise DocsError(f"a broker did not start: {error}") from error
+        return Broker(first.kafka, first.admin)

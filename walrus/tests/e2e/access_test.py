@@ -7,9 +7,10 @@ import tempfile
 from pathlib import Path
 
 from lib.certificates import Authority
+from lib.cluster import Cluster
 from lib.one_and_three import CLUSTER_SECRET, SMALL, TOLERATE_PAUSES, Served, run_tests
 from lib.ports import free_port
-from lib.walrusd_process import PATIENCE_S, Walrusd
+from lib.walrusd_process import PATIENCE_S
 
 
 def run(*command, text=""):
@@ -26,15 +27,12 @@ class Access(Served):
         cls.authority = Authority(cls.directory / "ours")
         certificate, key = cls.authority.issue("server")
         cls.outside = [f"127.0.0.1:{free_port()}" for _ in range(3)]
-        peers = [free_port() for _ in range(3)]
-        cls.servers = [
-            Walrusd(os.environ["WALRUSD"], *SMALL, f"--node-id={i + 1}", f"--raft-port={peers[i]}",
-                    f"--join=127.0.0.1:{peers[0]}" if i else "--bootstrap", TOLERATE_PAUSES,
-                    CLUSTER_SECRET,
-                    "--client-login=allowed", f"--client-users={users}", f"--client-rules={rules}",
-                    "--client-tls=allowed", f"--client-tls-cert={certificate}",
-                    f"--client-tls-key={key}", f"--kafka-listeners=out=SASL_SSL://{cls.outside[i]}")
-            for i in range(3)]
+        cluster = Cluster(
+            os.environ["WALRUSD"], *SMALL, TOLERATE_PAUSES, CLUSTER_SECRET,
+            "--client-login=allowed", f"--client-users={users}", f"--client-rules={rules}",
+            "--client-tls=allowed", f"--client-tls-cert={certificate}", f"--client-tls-key={key}")
+        cls.servers = [cluster.add(number, f"--kafka-listeners=out=SASL_SSL://{address}")
+                       for number, address in enumerate(cls.outside, start=1)]
 
     def cli(self, words, text="", who=("root", "r")):
         return run(os.environ["WALRUS_CLI"], "--kafka", self.bootstrap, "--addr",

@@ -161,7 +161,6 @@ class UpstreamsWay(IdentityTest):
     """The first node without flags, others with --join."""
 
     def lone(self, *flags: str) -> Walrusd:
-        self.peer_ports[1] = free_port()
         self.nodes[1] = self.start_at(self.data_dir, f"--raft-port={self.peer_ports[1]}", *flags)
         return self.nodes[1]
 

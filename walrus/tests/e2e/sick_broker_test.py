@@ -14,7 +14,6 @@ import unittest
 import urllib.error
 from typing import Any
 
-from lib.ports import free_port
 from lib.server_case import ClusterCase
 from lib.waiting import PATIENCE_S, until
 
@@ -63,7 +62,7 @@ class SickBroker(ClusterCase):
         return ""
 
     def test_a_broker_with_a_blocked_peer_port_is_marked_down_until_the_port_opens(self) -> None:
-        firewall = self.enterContext(Firewall(self.peer_ports.setdefault(3, free_port())))
+        firewall = self.enterContext(Firewall(self.peer_ports[3]))
         self.addCleanup(firewall.shutdown)
         self.start_three(f"--raft-advertise-port={firewall.server_address[1]}")
         client = self.connect()

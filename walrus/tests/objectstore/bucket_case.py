@@ -12,13 +12,13 @@ from typing import Any
 from confluent_kafka import Producer  # type: ignore
 
 from buckets import KEYS, MinioBucket
+from lib.cluster import Cluster
 from lib.committed import read
 from lib.kafka_wire import Wire, text
 from lib.one_and_three import SMALL, TOLERATE_PAUSES
-from lib.ports import free_port
 from lib.server_case import ServerCase
 from lib.waiting import PATIENCE_S, until
-from lib.walrusd_process import Walrusd
+from lib.walrusd_process import Walrusd, clean_environment
 
 TIERED = {"remote.storage.enable": "true", "segment.bytes": str(1 << 20),
           "local.retention.bytes": "1", "retention.ms": "-1"}
@@ -39,18 +39,15 @@ class BucketCase(ServerCase):
         super().setUp()
         self.bucket = self.bucket_kind(Path(self.directory))
         self.addCleanup(self.bucket.close)
-        self.peer_ports: dict[int, int] = {}
-        self.nodes: dict[int, Walrusd] = {}
+        self.cluster = Cluster(os.environ["WALRUSD"], *SMALL, add_cleanup=self.addCleanup,
+                               data_dir=self.data_dir, environment=clean_environment(**KEYS))
+        self.nodes = self.cluster.brokers
         self.topics_with_small_segments: set[str] = set()
 
     def broker(self, number: int, *flags: str, first: int = 1) -> Walrusd:
         """Starts a broker.  Broker `first` creates the cluster, and the others join it."""
-        port = self.peer_ports.setdefault(number, free_port())
-        entry = "--bootstrap" if number == first else f"--join=127.0.0.1:{self.peer_ports[first]}"
-        self.nodes[number] = self.start(
-            f"--node-id={number}", f"--raft-port={port}", entry, *SMALL, *self.bucket.flags,
-            "--retention-check-interval-ms=200", TOLERATE_PAUSES, *flags, wait=True, **KEYS)
-        return self.nodes[number]
+        return self.cluster.add(number, *self.bucket.flags, "--retention-check-interval-ms=200",
+                                TOLERATE_PAUSES, *flags, first=first)
 
     def destroy(self, *numbers: int) -> None:
         """Kills brokers and deletes their disks."""

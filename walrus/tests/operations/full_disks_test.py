@@ -22,9 +22,9 @@ from pathlib import Path
 
 from confluent_kafka import Consumer, Producer, TopicPartition
 
+from lib.cluster import Cluster
 from lib.kafka_wire import Wire, batch, text
 from lib.partition_requests import ask, delete_records, fetch_batches
-from lib.ports import free_port
 from lib.waiting import PATIENCE_S, until
 from lib.walrusd_process import Walrusd
 
@@ -63,17 +63,13 @@ class FullDisks(unittest.TestCase):
         self.disks: list[Path] = []
         self.servers: list[Walrusd] = []
         self.acknowledged: dict[str, list[int]] = {}
-        self.first_peer = free_port()
+        self.cluster = Cluster(os.environ["WALRUSD"], *FLAGS, add_cleanup=self.addCleanup)
 
     def add_brokers(self, count: int, file_system: str = FILE_SYSTEM) -> None:
         for _ in range(count):
             number = len(self.servers) + 1
             self.disks.append(self.mount(self.root / str(number), file_system))
-            entry = ((f"--raft-port={free_port()}", f"--join=127.0.0.1:{self.first_peer}")
-                     if self.servers else (f"--raft-port={self.first_peer}", "--bootstrap"))
-            self.servers.append(self.enterContext(contextlib.closing(Walrusd(
-                os.environ["WALRUSD"], f"--node-id={number}", *entry, *FLAGS,
-                data_dir=self.disks[-1] / "data"))))
+            self.servers.append(self.cluster.add(number, data_dir=self.disks[-1] / "data"))
         self.await_brokers()
 
     def mount(self, disk: Path, file_system: str) -> Path:

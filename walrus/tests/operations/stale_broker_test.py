@@ -10,7 +10,6 @@ from lib.kafka_wire import CREATE_TOPICS, Answer, Wire, request, text
 from lib.partition_requests import (DELETE_RECORDS, DESCRIBE_CONFIGS, INCREMENTAL_ALTER_CONFIGS,
                                     delete_records, partition_zero)
 from lib.one_and_three import CLUSTER_SECRET
-from lib.ports import free_port
 from lib.relays import Relay
 from lib.server_case import ClusterCase
 from lib.waiting import until
@@ -61,7 +60,6 @@ class StaleBroker(ClusterCase):
         # After the session timeout, broker 3 would close the connections of its clients.
         flags = ("--acl-file=" + self.write("acls", "allow * all everything\n"),
                  "--broker-session-timeout-ms=60000", CLUSTER_SECRET)
-        self.peer_ports[3] = free_port()
         self.relay = self.enterContext(Relay(self.peer_ports[3]))
         self.node(1, *flags)
         self.node(2, *flags)

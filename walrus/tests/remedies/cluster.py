@@ -13,6 +13,7 @@ import signal
 import subprocess
 import urllib.error
 
+from lib import cluster
 from lib.kafka_wire import Wire
 from lib.one_and_three import SECRET_FILE
 from lib.waiting import PATIENCE_S, until
@@ -104,38 +105,26 @@ class Broker(Walrusd):
         return sum(map(float, re.findall(rf"(?m)^{name}(?:{{.*}})? (\S+)$", self.get("/metrics"))))
 
 
-class Cluster:
-    """Three brokers.  Indexing finds a broker by its id, and iterating yields the running ones."""
+class Cluster(cluster.Cluster):
+    """Three brokers with `settings` in their configuration files."""
 
     def __init__(self, **settings):
-        self.settings, self.brokers = settings, {}
-        self.cleanups = contextlib.ExitStack()
+        super().__init__(os.environ["WALRUSD"])
+        self.settings = settings
 
     def start(self):
         for broker_id in (1, 2, 3):
             self.add(broker_id).wait_until_ready()
         self.await_health()
 
-    def close(self):
-        self.cleanups.close()
-
-    def __getitem__(self, broker_id):
-        return self.brokers[broker_id]
-
-    def __iter__(self):
-        return iter([broker for broker in self.brokers.values() if broker.process])
-
     @property
     def first(self):
         return next(iter(self))
 
-    def add(self, broker_id, **settings):
+    def launch(self, broker_id, **settings):
         """Starts a new broker, and does not wait for it."""
         entry = {"join": f"{self.first.host}:6000"} if list(self) else {}
-        broker = Broker(broker_id, **{**entry, **self.settings, **settings})
-        self.cleanups.callback(broker.close)
-        self.brokers[broker_id] = broker
-        return broker
+        return Broker(broker_id, **{**entry, **self.settings, **settings})
 
     def start_stopped(self, **changes):
         stopped = [broker for broker in self.brokers.values() if not broker.process]

@@ -19,6 +19,7 @@ from pathlib import Path
 
 from confluent_kafka import Producer
 
+from lib.cluster import Cluster
 from lib.group_member import FIND_COORDINATOR, OFFSET_COMMIT, Member, optional
 from lib.kafka_wire import Answer, Wire, text
 from lib.one_and_three import Served
@@ -224,11 +225,9 @@ def make_grown(program: str, archive: Path) -> None:
 
 def make_cluster(program: str, archive: Path) -> None:
     settings = [*SETTINGS, "--max-segment-entries=50"]
-    servers = []
-    for node, port in enumerate(RAFT_PORTS, start=1):
-        entry = "--bootstrap" if node == 1 else f"--join=127.0.0.1:{RAFT_PORTS[0]}"
-        servers.append(Walrusd(program, f"--node-id={node}", f"--raft-port={port}", entry,
-                               *settings))
+    cluster = Cluster(program, *settings)
+    cluster.peer_ports.update(enumerate(RAFT_PORTS, start=1))
+    servers = cluster.form(len(RAFT_PORTS))
     maker = Maker(servers, settings)
     maker.fill()
     maker.learn_words()

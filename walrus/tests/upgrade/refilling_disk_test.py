@@ -17,11 +17,10 @@ from typing import Any
 from confluent_kafka import KafkaError, Message, Producer
 from confluent_kafka.admin import AdminClient, ConfigResource, NewTopic
 
+from lib.cluster import Cluster
 from lib.log_dirs import move_partition
 from lib.one_and_three import SMALL, TOLERATE_PAUSES, await_voters
-from lib.ports import free_port
 from lib.waiting import PATIENCE_S, until
-from lib.walrusd_process import Walrusd
 from rolling_upgrade_test import PREVIOUS, SKIPPED, cli, is_ready, read_all, version
 
 REPLICAS = {"twice": [2, 3], "thrice": [1, 2, 3]}
@@ -36,15 +35,11 @@ SLOW = "--repair-rate-bytes=400KiB"
 class RefillingDisk(unittest.TestCase):
     def setUp(self) -> None:
         self.disks = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        self.servers: dict[int, Walrusd] = {}
-        peers = {node: free_port() for node in (1, 2, 3)}
-        for node, port in peers.items():
+        cluster = Cluster(PREVIOUS, *SMALL, TOLERATE_PAUSES, add_cleanup=self.addCleanup)
+        self.servers = cluster.brokers
+        for node in (1, 2, 3):
             (self.disks / str(node)).mkdir()
-            self.servers[node] = Walrusd(
-                PREVIOUS, f"--node-id={node}", f"--raft-port={port}", *SMALL, TOLERATE_PAUSES,
-                "--bootstrap" if node == 1 else f"--join=127.0.0.1:{peers[1]}",
-                f"--extra-data-dirs={self.disks}/{node}")
-            self.addCleanup(self.servers[node].close)
+            cluster.add(node, f"--extra-data-dirs={self.disks}/{node}")
         await_voters(self.servers[1], 3, PATIENCE_S)
         self.flags = {node: server.flags for node, server in self.servers.items()}
         self.bootstrap = ",".join(server.kafka for server in self.servers.values())

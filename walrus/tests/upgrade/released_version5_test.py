@@ -13,9 +13,10 @@ import sys
 import tempfile
 import unittest
 from collections.abc import Iterator
-from contextlib import ExitStack, closing, contextmanager
+from contextlib import closing, contextmanager
 from pathlib import Path
 
+from lib.cluster import Cluster
 from lib.kafka_wire import Wire, batch, text
 from lib.waiting import until
 from lib.walrusd_process import Walrusd, extract_data
@@ -30,12 +31,10 @@ FLEXIBLE_START = b"\0" + struct.pack(">i", 30_000)  # The header's tagged fields
 
 @contextmanager
 def brokers(data: Path, count: int) -> Iterator[list[Walrusd]]:
-    with ExitStack() as stack:
-        servers = [stack.enter_context(closing(Walrusd(
-            os.environ["WALRUSD"], "--ring-size-bytes=1MiB", "--wal-file-bytes=1MiB",
-            f"--node-id={node}", f"--raft-port={PEER_PORTS[node]}",
-            "--bootstrap" if node == 1 else f"--join=127.0.0.1:{PEER_PORTS[1]}",
-            data_dir=data, wait=False))) for node in range(1, count + 1)]
+    with closing(Cluster(os.environ["WALRUSD"], "--ring-size-bytes=1MiB", "--wal-file-bytes=1MiB",
+                         data_dir=data, wait=False)) as cluster:
+        cluster.peer_ports.update(PEER_PORTS)
+        servers = cluster.form(count)
         for server in servers:
             server.wait_until_ready()
         yield servers

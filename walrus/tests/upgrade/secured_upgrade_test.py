@@ -8,24 +8,19 @@ import sys
 import unittest
 
 from lib import peer_bytes
+from lib.cluster import Cluster
 from lib.one_and_three import CLUSTER_SECRET, SMALL, TOLERATE_PAUSES, await_voters
-from lib.ports import free_port
 from lib.text_client import ask_text
 from lib.waiting import PATIENCE_S, until
-from lib.walrusd_process import Walrusd
 from rolling_upgrade_test import PREVIOUS, SKIPPED, cli, read_all
 
 
 class SecuredUpgrade(unittest.TestCase):
     def setUp(self):
-        self.ports = {node: free_port() for node in (1, 2, 3)}
-        self.servers = {}
-        for node, port in self.ports.items():
-            self.servers[node] = Walrusd(
-                PREVIOUS, f"--node-id={node}", f"--raft-port={port}", *SMALL, TOLERATE_PAUSES,
-                "--bootstrap" if node == 1 else f"--join=127.0.0.1:{self.ports[1]}",
-                "--super-users=User:ANONYMOUS", "--loops=2")
-            self.addCleanup(self.servers[node].close)
+        cluster = Cluster(PREVIOUS, *SMALL, TOLERATE_PAUSES, "--super-users=User:ANONYMOUS",
+                          "--loops=2", add_cleanup=self.addCleanup)
+        cluster.form(3)
+        self.servers, self.ports = cluster.brokers, cluster.peer_ports
         await_voters(self.servers[1], 3, PATIENCE_S)
         self.flags = {node: server.flags for node, server in self.servers.items()}
         self.assertEqual(ask_text(self.servers[1].client, "REGISTER t"), "OK")

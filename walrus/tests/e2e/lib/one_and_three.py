@@ -22,8 +22,8 @@ import uuid
 from pathlib import Path
 
 from lib.catching_up import await_readable
+from lib.cluster import Cluster
 from lib.kafka_wire import Wire
-from lib.ports import free_port
 from lib.waiting import until
 from lib.walrusd_process import Walrusd
 
@@ -50,12 +50,7 @@ def start_cluster(program: str, nodes: int, *flags: str) -> list[Walrusd]:
     """A lone node without any flag of a cluster, or so many members of one."""
     if nodes == 1:
         return [Walrusd(program, *SMALL, *flags)]
-    peers = [free_port() for _ in range(nodes)]
-    servers = []
-    for number, port in enumerate(peers, start=1):
-        entry = "--bootstrap" if number == 1 else f"--join=127.0.0.1:{peers[0]}"
-        servers.append(Walrusd(program, f"--node-id={number}", f"--raft-port={port}", entry, *SMALL,
-                               *flags))
+    servers = Cluster(program, *SMALL, *flags).form(nodes)
     if nodes >= 3:
         await_voters(servers[0], 3)
     return servers

@@ -12,8 +12,8 @@ from pathlib import Path
 from typing import Any
 
 from lib.catching_up import KCAT_FROM_START
+from lib.cluster import Cluster
 from lib.one_and_three import SMALL
-from lib.ports import free_port
 from lib.text_client import TextClient
 from lib.waiting import PATIENCE_S, until
 from lib.walrusd_process import ANY_PORTS, Walrusd, clean_environment, run_walrusd
@@ -47,16 +47,13 @@ class ClusterCase(ServerCase):
 
     def setUp(self) -> None:
         super().setUp()
-        self.peer_ports: dict[int, int] = {}
-        self.nodes: dict[int, Walrusd] = {}
+        self.cluster = Cluster(os.environ["WALRUSD"], *SMALL, add_cleanup=self.addCleanup,
+                               data_dir=self.data_dir, environment=clean_environment())
+        self.nodes, self.peer_ports = self.cluster.brokers, self.cluster.peer_ports
 
     def node(self, number: int, *flags: str) -> Walrusd:
         """Starts or restarts a broker.  Node 1 creates the cluster, and the others join it."""
-        port = self.peer_ports.setdefault(number, free_port())
-        entry = "--bootstrap" if number == 1 else f"--join=127.0.0.1:{self.peer_ports[1]}"
-        self.nodes[number] = self.start(f"--node-id={number}", f"--raft-port={port}", entry,
-                                        *SMALL, *self.node_flags, *flags)
-        return self.nodes[number]
+        return self.cluster.add(number, *self.node_flags, *flags)
 
     def three(self) -> None:
         for number in (1, 2, 3):
