@@ -14,9 +14,9 @@ from pathlib import Path
 
 from differential.cases import ACTIONS, RESTARTS, THEMES
 from differential.clusters import KafkaCluster, WalrusCluster
-from differential.protocol import Protocol
 from differential.runner import Runner
 from differential.search import EVENTS, Search
+from lib.kafka_codec import Protocol
 
 BUILD = Path(__file__).resolve().parents[1] / "build"
 LIBS = BUILD / "kafka" / "libs"

@@ -7,8 +7,8 @@ from dataclasses import dataclass, field
 from typing import Any, TypeVar
 
 from differential.compare import Exchange
-from differential.protocol import Connection, Message, Protocol
 from differential.symbols import Partition, Symbols
+from lib.kafka_codec import Connection, Message, Protocol
 
 T = TypeVar("T")
 TIMEOUT_MS = 15_000

@@ -3,12 +3,10 @@
 import abc
 import signal
 import subprocess
-import sys
 from pathlib import Path
 
-sys.path.append(str(Path(__file__).resolve().parents[2] / "walrus" / "tests" / "e2e"))
-from lib import cluster  # noqa: E402
-from lib.ports import free_port  # noqa: E402
+from lib import cluster
+from lib.ports import free_port
 
 CONTROLLER_ID = 100
 # Each setting is Kafka's name, Walrus's name and the value.

@@ -6,8 +6,8 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
-from differential.protocol import Message
 from differential.symbols import Epoch
+from lib.kafka_codec import Message
 
 ABSENT = "<absent>"
 END = "End"  # The last exchange of every trace has this API name, and says how the case ended.

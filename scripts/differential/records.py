@@ -2,7 +2,7 @@
 
 from kafka.record import default_records  # type: ignore[import]
 
-from differential.protocol import Message
+from lib.kafka_codec import Message
 
 HEADER = default_records.DefaultRecordBatch.HEADER_STRUCT
 HEADER_FIELDS = ("BaseOffset", "Length", "LeaderEpoch", "Magic", "Crc", "Attributes",

@@ -11,8 +11,8 @@ from differential.cases import ACTIONS, RESTARTS
 from differential.client import TRANSACTION_KEY, Client, until
 from differential.clusters import Cluster
 from differential.compare import END, Exchange
-from differential.protocol import Protocol, has_version
 from differential.shrink import Case
+from lib.kafka_codec import Protocol, has_version
 
 Trace = list[Exchange]
 # A timeout, a closed connection, a malformed response or a missing element ends a case.

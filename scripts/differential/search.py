@@ -11,9 +11,9 @@ from pathlib import Path
 from differential.allowed import ALLOWED
 from differential.cases import generate
 from differential.compare import Difference, compare
-from differential.protocol import Message
 from differential.runner import Runner, Trace
 from differential.shrink import Case, shrink
+from lib.kafka_codec import Message
 
 ROUND_CASES = 28
 # The rounds cycle through these events.  An idle round takes more than a minute.

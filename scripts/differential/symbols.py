@@ -3,7 +3,7 @@
 import bisect
 from typing import Any, NamedTuple
 
-from differential.protocol import NO_UUID, Message
+from lib.kafka_codec import NO_UUID, Message
 
 Partition = tuple[str, int]
 # An array of structs becomes a dict, keyed by the first of these fields that its elements have.

@@ -7,7 +7,7 @@ import contextlib
 
 from differential.actions import groups
 from differential.client import GROUP_KEY, Client, Member, errors_of, until
-from differential.protocol import Connection, Message
+from lib.kafka_codec import Connection, Message
 
 SHORT_SESSION_MS = 4000
 

@@ -2,7 +2,7 @@
 
 from differential.actions import classic_group, groups
 from differential.client import GROUP_RESOURCE, Client, Member, errors_of, until
-from differential.protocol import Message
+from lib.kafka_codec import Message
 
 JOIN, LEAVE, LEAVE_TEMPORARILY = 0, -1, -2  # These are special member epochs.
 

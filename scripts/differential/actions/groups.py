@@ -3,7 +3,7 @@
 from typing import Any
 
 from differential.client import GROUP_KEY, Client, Member, errors_of, until
-from differential.protocol import Message
+from lib.kafka_codec import Message
 
 FAR_AHEAD = 1 << 30  # No group reaches this epoch.
 LONG_SESSION_MS = 1_800_000

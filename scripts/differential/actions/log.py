@@ -4,8 +4,8 @@ import time
 
 from differential import records
 from differential.client import TIMEOUT_MS, TOPIC_RESOURCE, Client, errors_of, until, values_of
-from differential.protocol import Message
 from differential.symbols import Partition
+from lib.kafka_codec import Message
 
 EARLIEST = -2
 MAX_BYTES = 1 << 20

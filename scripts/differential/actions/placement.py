@@ -4,8 +4,8 @@ from differential import records
 from differential.actions import log
 from differential.client import (BROKER_RESOURCE, TIMEOUT_MS, TOPIC_RESOURCE, Client, errors_of,
                                  until)
-from differential.protocol import Message
 from differential.symbols import Partition
+from lib.kafka_codec import Message
 
 
 def read_partitions(c: Client) -> dict[Partition, Message]:

@@ -4,7 +4,7 @@ import time
 
 from differential.actions import placement, transactions
 from differential.client import GROUP_RESOURCE, TIMEOUT_MS, TOPIC_RESOURCE, Client, errors_of
-from differential.protocol import Message
+from lib.kafka_codec import Message
 
 # Valid and invalid values.  None of them starts background work during a case.
 TOPIC_CONFIGS = {

@@ -5,8 +5,8 @@ import time
 from differential import records
 from differential.actions import groups, log
 from differential.client import TRANSACTION_KEY, Client, Producer, errors_of, until, values_of
-from differential.protocol import Message
 from differential.symbols import Partition
+from lib.kafka_codec import Message
 
 LONG_TIMEOUT_MS, SHORT_TIMEOUT_MS = 900_000, 3000
 MARKER_TIMEOUT_S = 2
