@@ -17,6 +17,7 @@ from differential.clusters import KafkaCluster, WalrusCluster
 from differential.runner import Runner
 from differential.search import EVENTS, Search
 from lib.kafka_codec import Protocol
+from lib.kafka_schemas import from_jar
 
 BUILD = Path(__file__).resolve().parents[1] / "build"
 LIBS = BUILD / "kafka" / "libs"
@@ -81,8 +82,8 @@ def start_clusters(arguments: argparse.Namespace, directory: Path,
     kafka = KafkaCluster(LIBS, arguments.brokers, directory / "kafka")
     stack.callback(kafka.close)
     kafka.start(list(kafka.ports))
-    protocol = Protocol(next(LIBS.glob("kafka-clients-*.jar")), kafka.error_names)
-    return Runner(protocol, kafka, walrus)
+    schemas = from_jar(next(LIBS.glob("kafka-clients-*.jar")))
+    return Runner(Protocol(schemas, kafka.error_names, is_strict=False), kafka, walrus)
 
 
 def main() -> int:

@@ -1,14 +1,16 @@
 """The client that runs one case against one cluster, and records the responses."""
 
 import random
+import socket
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any, TypeVar
 
 from differential.compare import Exchange
 from differential.symbols import Partition, Symbols
-from lib.kafka_codec import Connection, Message, Protocol
+from lib.kafka_codec import Message, Protocol, values_of
+from lib.kafka_wire import Wire
 
 T = TypeVar("T")
 TIMEOUT_MS = 15_000
@@ -18,19 +20,6 @@ TOPIC_RESOURCE, BROKER_RESOURCE, GROUP_RESOURCE = 2, 4, 32
 # These errors depend on timing, and every client retries after them.
 TRANSIENT = {"COORDINATOR_LOAD_IN_PROGRESS", "COORDINATOR_NOT_AVAILABLE", "NOT_COORDINATOR",
              "CONCURRENT_TRANSACTIONS", "OFFSET_NOT_AVAILABLE"}
-
-
-def values_of(value: Any, suffix: str) -> Iterator[Any]:
-    """Yields the values of all fields, at any depth, whose names end with `suffix`."""
-    if isinstance(value, list):
-        for item in value:
-            yield from values_of(item, suffix)
-    elif isinstance(value, dict):
-        for name, inner in value.items():
-            if name.endswith(suffix):
-                yield inner
-            elif isinstance(inner, list):
-                yield from values_of(inner, suffix)
 
 
 def errors_of(response: Message) -> set[str]:
@@ -79,7 +68,7 @@ class Client:
     def __init__(self, protocol: Protocol, ports: dict[int, int], versions: dict[str, list[int]],
                  prefix: str) -> None:
         self.protocol, self.ports, self.versions, self.prefix = protocol, ports, versions, prefix
-        self.connections: dict[int, Connection] = {}
+        self.connections: dict[int, Wire] = {}
         self.coordinators: dict[tuple[int, str], int] = {}
         self.symbols = Symbols(prefix, ports)
         self.trace: list[Exchange] = []
@@ -136,6 +125,12 @@ class Client:
             self.coordinators[target] = max(found["NodeId"], 1)
         return self.coordinators[target]
 
+    def connect(self, broker: int) -> Wire:
+        wire = Wire(f"127.0.0.1:{self.ports[broker]}", self.protocol)
+        wire.socket.settimeout(40)
+        wire.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        return wire
+
     def query(self, api: str, target: int | tuple[int, str], version: int,
               **request: Any) -> Message:
         """Sends a request without recording it, and retries transient errors for a while."""
@@ -144,9 +139,8 @@ class Client:
         def attempt() -> Message | None:
             broker = self.broker(target)
             if broker not in self.connections:
-                self.connections[broker] = Connection(self.protocol, self.ports[broker])
-            self.connections[broker].send(api, version, request)
-            response = self.connections[broker].receive(api, version)
+                self.connections[broker] = self.connect(broker)
+            response = self.connections[broker].ask(api, version, **request)
             if errors_of(response) & TRANSIENT and time.monotonic() < deadline:
                 self.coordinators.clear()
                 return None

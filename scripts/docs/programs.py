@@ -1,8 +1,6 @@
 """Runs walrusd and walrus-cli for the generated references, isolated from the user's settings."""
 
 import os
-import socket
-import struct
 import subprocess
 import sys
 import urllib.request
@@ -11,10 +9,10 @@ from typing import NamedTuple
 
 sys.path.append(str(Path(__file__).resolve().parents[2] / "walrus" / "tests" / "e2e"))
 from lib.cluster import Cluster  # noqa: E402
+from lib.kafka_wire import Wire, create_topics, only  # noqa: E402
+from lib.partition_requests import TOPIC_RESOURCE, resources  # noqa: E402
 
 TIMEOUT_S = 60
-CREATE_TOPICS, DESCRIBE_CONFIGS = 19, 32
-TOPIC_RESOURCE = 2
 
 
 class DocsError(Exception):
@@ -28,27 +26,6 @@ class TopicConfig(NamedTuple):
     documentation: str
 
 
-def kafka_string(text: str) -> bytes:
-    return struct.pack(">h", len(text)) + text.encode()
-
-
-class Response:
-    """Reads the fields of a Kafka response in order."""
-
-    def __init__(self, data: bytes) -> None:
-        self.data = data
-
-    def skip(self, size: int) -> bytes:
-        skipped, self.data = self.data[:size], self.data[size:]
-        return skipped
-
-    def integer(self, size: int) -> int:
-        return int.from_bytes(self.skip(size), "big", signed=True)
-
-    def string(self) -> str:
-        return self.skip(max(self.integer(2), 0)).decode()
-
-
 class Broker(NamedTuple):
     kafka: str
     admin: str
@@ -58,42 +35,23 @@ class Broker(NamedTuple):
         with direct.open(f"http://{self.admin}/metrics", timeout=TIMEOUT_S) as response:
             return str(response.read().decode())
 
-    def request(self, api: int, version: int, body: bytes) -> Response:
-        host, _, port = self.kafka.rpartition(":")
-        frame = struct.pack(">hhi", api, version, 1) + kafka_string("docs") + body
-        with socket.create_connection((host, int(port)), TIMEOUT_S) as connection:
-            connection.sendall(struct.pack(">i", len(frame)) + frame)
-            with connection.makefile("rb") as stream:
-                response = Response(stream.read(int.from_bytes(stream.read(4), "big")))
-        response.skip(12)  # The correlation id, the throttle time and the number of results.
-        return response
-
     def create_topic(self, topic: str, configs: dict[str, str]) -> tuple[int, str]:
         """Returns the error code and the message, which is a warning if the code is 0."""
-        body = struct.pack(">i", 1) + kafka_string(topic)
-        body += struct.pack(">ihii", 1, 1, 0, len(configs))
-        body += b"".join(kafka_string(key) + kafka_string(value) for key, value in configs.items())
-        body += struct.pack(">i?", TIMEOUT_S * 1000, False)
-        response = self.request(CREATE_TOPICS, 2, body)
-        response.string()
-        return response.integer(2), response.string()
+        fields = create_topics([topic], 1, configs, ReplicationFactor=1)
+        with Wire(self.kafka) as client:
+            [result] = client.ask("CreateTopics", 2, **fields)["Topics"]
+        return result["ErrorCode"], result["ErrorMessage"] or ""
 
     def topic_configs(self, topic: str, *names: str) -> list[TopicConfig]:
         """Describes the named configs, or all listed ones."""
-        body = struct.pack(">ib", 1, TOPIC_RESOURCE) + kafka_string(topic)
-        body += struct.pack(">i", len(names) or -1) + b"".join(map(kafka_string, names))
-        response = self.request(DESCRIBE_CONFIGS, 3, body + struct.pack(">??", False, True))
-        error, message = response.integer(2), response.string()
+        fields = resources(TOPIC_RESOURCE, topic, ConfigurationKeys=names or None)
+        with Wire(self.kafka) as client:
+            response = client.ask("DescribeConfigs", 3, **fields, IncludeDocumentation=True)
+        error, message, configs = only(response, "ErrorCode", "ErrorMessage", "Configs")
         if error:
             raise DocsError(f"DescribeConfigs of {topic} failed with error {error}: {message}")
-        response.skip(1)  # The resource type.
-        response.string()
-        configs = []
-        for _ in range(response.integer(4)):
-            name, value = response.string(), response.string()
-            response.skip(7)  # Read-only, source, sensitive and an empty list of synonyms.
-            configs.append(TopicConfig(name, value, response.integer(1), response.string()))
-        return configs
+        return [TopicConfig(each["Name"], each["Value"] or "", each["ConfigType"],
+                            each["Documentation"] or "") for each in configs]
 
 
 class Programs:

@@ -12,9 +12,9 @@ from collections.abc import Iterator
 from contextlib import closing, contextmanager, suppress
 
 import e2e_path  # noqa: F401
-from lib.kafka_wire import PRODUCE
 from lib.walrusd_process import Walrusd
 
+PRODUCE = 0
 FIRST_FLEXIBLE_VERSION = 9
 FIRST_TOPIC_ID_VERSION = 13
 # The error code and three offsets of a partition, then no record errors, message or tagged fields.

@@ -9,7 +9,6 @@ start, the broker's data files are evicted from the page cache.  Their inodes st
 
 import argparse
 import os
-import struct
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -18,7 +17,8 @@ from pathlib import Path
 from statistics import median
 
 import e2e_path  # noqa: F401
-from lib.kafka_wire import PRODUCE, Wire, batch, text
+from lib.kafka_codec import values_of
+from lib.kafka_wire import Wire, batch, produce
 from lib.ports import free_port
 from lib.walrusd_process import Walrusd
 
@@ -27,21 +27,10 @@ BATCH = batch(os.urandom(256 << 10))
 IN_ONE_REQUEST = 8
 
 
-def produce(first: int, count: int) -> bytes:
-    """Returns a Produce request for `count` partitions, starting with `first`."""
-    batches = b"".join(struct.pack(">ii", first + i, len(BATCH)) + BATCH for i in range(count))
-    head = struct.pack(">hhii", -1, -1, 60_000, 1) + text(TOPIC)
-    return head + struct.pack(">i", count) + batches
-
-
-def errors(answer: bytes, count: int) -> set[int]:
-    at = 4 + 2 + len(TOPIC) + 4
-    return {struct.unpack_from(">ihqq", answer, at + 22 * i)[1] for i in range(count)}
-
-
 def append(client: Wire, first: int, count: int) -> bool:
     """Sends a batch to each partition, and returns true if all were acknowledged."""
-    return errors(client.ask(PRODUCE, 3, produce(first, count)) or b"", count) == {0}
+    fields = dict(produce(TOPIC, BATCH, partitions=range(first, first + count)), TimeoutMs=60_000)
+    return set(values_of(client.ask("Produce", 3, **fields), "ErrorCode")) == {0}
 
 
 def fill(server: Walrusd, gib: float, count: int) -> None:

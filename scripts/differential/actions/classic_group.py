@@ -3,11 +3,11 @@
 A case has two classic members.  With more, Kafka's choice of a new group leader would be arbitrary.
 """
 
-import contextlib
+import select
 
 from differential.actions import groups
 from differential.client import GROUP_KEY, Client, Member, errors_of, until
-from lib.kafka_codec import Connection, Message
+from lib.kafka_codec import Message
 
 SHORT_SESSION_MS = 4000
 
@@ -17,12 +17,17 @@ class PendingRequest:
 
     def __init__(self, c: Client, api: str, version: int, request: Message) -> None:
         self.client, self.api, self.version, self.request = c, api, version, request
-        self.connection = Connection(c.protocol, c.ports[c.broker((GROUP_KEY, c.group))])
-        self.connection.send(api, version, request)
+        self.connection = c.connect(c.broker((GROUP_KEY, c.group)))
+        self.connection.send(c.protocol.request(api, version, request))
+
+    def has_response(self) -> bool:
+        poll = select.poll()
+        poll.register(self.connection.socket, select.POLLIN)
+        return bool(poll.poll(0))
 
     def finish(self) -> Message:
-        with contextlib.closing(self.connection):
-            response = self.connection.receive(self.api, self.version)
+        with self.connection:
+            response = self.connection.response(self.api, self.version)
         return self.client.record(self.api, self.version, self.request, response)
 
 
@@ -64,8 +69,8 @@ def rebalance(c: Client, member: Member, session_ms: int = groups.LONG_SESSION_M
         return group["GroupState"] == "PreparingRebalance" and (member.id in ids or ids != before)
 
     if others and not is_consumer_group:
-        until("JoinGroup", lambda: join.connection.has_response() or is_waiting())
-        if not join.connection.has_response():
+        until("JoinGroup", lambda: join.has_response() or is_waiting())
+        if not join.has_response():
             other = others[0]
             groups.call(c, "Heartbeat", **groups.identity(c, other))
             c.pick(groups.describe_group, groups.list_groups, groups.fetch_offsets)(c)

@@ -2,7 +2,8 @@
 
 from differential.actions import (classic_group, consumer_group, groups, log, placement,
                                   share_group, topics, transactions)
-from differential.client import GROUP_KEY, TIMEOUT_MS, Client, values_of
+from differential.client import GROUP_KEY, TIMEOUT_MS, Client
+from lib.kafka_codec import values_of
 
 
 def set_up(c: Client) -> None:

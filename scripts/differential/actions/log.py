@@ -3,9 +3,9 @@
 import time
 
 from differential import records
-from differential.client import TIMEOUT_MS, TOPIC_RESOURCE, Client, errors_of, until, values_of
+from differential.client import TIMEOUT_MS, TOPIC_RESOURCE, Client, errors_of, until
 from differential.symbols import Partition
-from lib.kafka_codec import Message
+from lib.kafka_codec import Message, values_of
 
 EARLIEST = -2
 MAX_BYTES = 1 << 20

@@ -2,9 +2,9 @@
 
 from differential import records
 from differential.actions import groups, log
-from differential.client import GROUP_RESOURCE, Client, Member, errors_of, until, values_of
+from differential.client import GROUP_RESOURCE, Client, Member, errors_of, until
 from differential.symbols import Partition
-from lib.kafka_codec import Message
+from lib.kafka_codec import Message, values_of
 
 OPEN, CLOSE = 0, -1  # These are special session epochs, and the member epochs that join and leave.
 ACCEPT, RELEASE, REJECT, RENEW = 1, 2, 3, 4

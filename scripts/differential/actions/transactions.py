@@ -4,9 +4,9 @@ import time
 
 from differential import records
 from differential.actions import groups, log
-from differential.client import TRANSACTION_KEY, Client, Producer, errors_of, until, values_of
+from differential.client import TRANSACTION_KEY, Client, Producer, errors_of, until
 from differential.symbols import Partition
-from lib.kafka_codec import Message
+from lib.kafka_codec import Message, values_of
 
 LONG_TIMEOUT_MS, SHORT_TIMEOUT_MS = 900_000, 3000
 MARKER_TIMEOUT_S = 2

@@ -4,20 +4,18 @@ import os
 import shutil
 import signal
 import ssl
-import struct
 import subprocess
 import tempfile
 import unittest
 from pathlib import Path
 
 from lib.certificates import Authority
-from lib.kafka_wire import METADATA, Answer, Wire, metadata, text
+from lib.kafka_wire import Wire, error_code, metadata
 from lib.one_and_three import SMALL, run_tests
 from lib.ports import free_port
 from lib.waiting import until
 from lib.walrusd_process import ANY_PORTS, Walrusd, run_walrusd
 
-SASL_HANDSHAKE, SASL_AUTHENTICATE = 17, 36
 ILLEGAL_SASL_STATE, TOPIC_AUTHORIZATION_FAILED = 34, 29
 
 
@@ -28,14 +26,13 @@ def user_line(name):
 
 def handshake(client):
     """Asks for PLAIN, and returns the error code and the mechanisms that are offered."""
-    response = Answer(client.ask(SASL_HANDSHAKE, 1, text("PLAIN")))
-    return response.take("h"), response.list(response.text)
+    response = client.ask("SaslHandshake", 1, Mechanism="PLAIN")
+    return response["ErrorCode"], response["Mechanisms"]
 
 
 def authenticates(client, user):
-    message = f"\0{user}\0secret".encode()
-    return handshake(client)[0] == 0 and client.ask(
-        SASL_AUTHENTICATE, 0, struct.pack(">i", len(message)) + message).startswith(b"\0\0")
+    return handshake(client)[0] == 0 and error_code(
+        client.ask("SaslAuthenticate", 0, AuthBytes=f"\0{user}\0secret")) == 0
 
 
 class ListenerSecurity(unittest.TestCase):
@@ -91,7 +88,7 @@ class ListenerSecurity(unittest.TestCase):
         try:
             with self.connect(*arguments) as client:
                 return (not user or authenticates(client, user)) and bool(
-                    client.ask(METADATA, 4, metadata("t", may_create=False)))
+                    client.ask("Metadata", 4, **metadata("t", may_create=False)))
         except (ssl.SSLError, ConnectionError):
             return False
 

@@ -10,9 +10,9 @@ import unittest
 from pathlib import Path
 
 from lib.certificates import Authority
-from lib.kafka_wire import crc32c
 from lib.one_and_three import SMALL, TOLERATE_PAUSES, run_tests
 from lib.ports import free_port
+from lib.record_batches import crc32c
 from lib.waiting import PATIENCE_S, until
 from lib.walrusd_process import Walrusd, run_walrusd
 

@@ -201,7 +201,7 @@ class ServerProperties(unittest.TestCase):
                 client.stream.close()
                 client.socket = context.wrap_socket(client.socket, server_hostname="127.0.0.1")
                 client.stream = client.socket.makefile("rb")
-                return client.ask(18, 0, b"") is not None
+                return bool(client.ask("ApiVersions", 0))
             except OSError:
                 return False
 

@@ -12,7 +12,6 @@ import http.client
 import json
 import os
 import ssl
-import struct
 import subprocess
 import unittest
 from pathlib import Path
@@ -21,7 +20,7 @@ from typing import NamedTuple
 from lib import peer_bytes
 from lib.certificates import Authority
 from lib.identity_provider import IdentityProvider
-from lib.kafka_wire import FETCH, PRODUCE, Wire, batch, fetch, produce, text
+from lib.kafka_wire import Wire, batch
 from lib.oauth_client import authenticate
 from lib.one_and_three import SMALL
 from lib.ports import free_port
@@ -30,7 +29,6 @@ from lib.text_client import TextClient, ask_text
 from lib.waiting import PATIENCE_S, until
 from lib.walrusd_process import ANY_PORTS, run_walrusd
 
-SASL_HANDSHAKE, SASL_AUTHENTICATE = 17, 36
 RECORD, PASSWORD, TOKEN = "confidential", "correct-horse", "0123456789abcdef" * 4
 
 # Each row is a combination of mechanisms.  "optional" admits clients without credentials.
@@ -160,16 +158,13 @@ class AccessMatrix(ServerCase):
         with contextlib.suppress(OSError), Wire(f"127.0.0.1:{port}") as wire:
             self.secure(wire, client)
             if client.password:
-                message = "\0".join(("", *client.password)).encode()
-                wire.ask(SASL_HANDSHAKE, 1, text("PLAIN"))
-                wire.ask(SASL_AUTHENTICATE, 0, struct.pack(">i", len(message)) + message)
+                wire.ask("SaslHandshake", 1, Mechanism="PLAIN")
+                wire.ask("SaslAuthenticate", 0, AuthBytes="\0".join(("", *client.password)))
             if client.token:
-                with contextlib.suppress(AssertionError):
-                    authenticate(wire, client.token)
-            if RECORD.encode() in (wire.ask(FETCH, 4, fetch("t", 0)) or b""):
+                authenticate(wire, client.token)
+            if RECORD.encode() in wire.fetch("t", 0)[1]:
                 achieved.add("read")
-            response = wire.ask(PRODUCE, 3, produce("t", batch(RECORD.encode())))
-            if response and response[15:17] == b"\0\0":
+            if wire.produce("t", batch(RECORD.encode()))[0] == 0:
                 achieved.add("write")
         return achieved
 

@@ -3,21 +3,20 @@
 import json
 import os
 import signal
-import struct
 import tempfile
 import unittest
 import urllib.error
 import urllib.request
 from pathlib import Path
 
-from lib.kafka_wire import Answer, Wire, batch, text
+from lib.kafka_wire import Wire, batch, error_code
 from lib.one_and_three import CLUSTER_SECRET, SMALL, on_one_and_three, run_tests
+from lib.partition_requests import acl
 from lib.server_case import ClusterCase
 from lib.text_client import ask_text
 from lib.waiting import until
 from lib.walrusd_process import ANY_PORTS, Walrusd, run_walrusd
 
-CREATE_ACLS, DELETE_ACLS = 30, 31
 TOPIC, WRITE, DENY = 2, 4, 2
 TOPIC_AUTHORIZATION_FAILED, INVALID_REQUEST = 29, 42
 ALLOW_ALL = "allow * all everything\n"
@@ -28,14 +27,11 @@ def warning_ids(server: Walrusd) -> list[str]:
     return [each["id"] for each in json.loads(server.get("/v1/node"))["warnings"]]
 
 
-def deny_writes(server: Walrusd, topic: str, host: str = "*", api: int = CREATE_ACLS) -> int:
-    """Creates or deletes a stored ACL that denies writing, and returns the error code."""
-    body = (struct.pack(">ib", 1, TOPIC) + text(topic) + text("User:*") + text(host) +
-            struct.pack(">bb", WRITE, DENY))
+def deny_writes(server: Walrusd, topic: str, host: str = "*") -> int:
+    """Creates a stored ACL that denies writing, and returns the error code."""
     with Wire(server.kafka) as client:
-        answer = Answer(client.ask(api, 0, body))
-    answer.take("i"), answer.take("i")
-    return answer.take("h")
+        return error_code(
+            client.ask("CreateAcls", 0, Creations=[acl(TOPIC, topic, WRITE, DENY, host=host)]))
 
 
 @on_one_and_three
@@ -70,7 +66,9 @@ class Enforcement:
         return denied.pop()
 
     def delete_denial(self, host: str) -> None:
-        deny_writes(self.servers[0], self.name, host, DELETE_ACLS)
+        denial = acl(TOPIC, self.name, WRITE, DENY, host=host, is_filter=True)
+        with Wire(self.servers[0].kafka) as client:
+            client.ask("DeleteAcls", 0, Filters=[denial])
         for server in self.servers:
             until("the deletion", lambda: ask_text(server.client, f"PUT {self.name} x") == "OK")
 

@@ -8,17 +8,15 @@ import re
 import resource
 import signal
 import socket
-import struct
 import tempfile
 import unittest
 from pathlib import Path
 
-from lib.kafka_wire import Wire, text
+from lib.kafka_wire import Wire, error_code
 from lib.one_and_three import SMALL, on_one_and_three, run_tests
+from lib.partition_requests import offset_commit
 from lib.waiting import PATIENCE_S, until
 from lib.walrusd_process import Walrusd
-
-OFFSET_COMMIT = 8
 
 
 def request(server: Walrusd, path: str, method: str = "GET", **headers: str) -> tuple[int, bytes]:
@@ -167,11 +165,9 @@ class SlowClients(OwnBroker):
 class Metrics:
     def commit(self, group: bytes, topic: str) -> bool:
         """Commits offset 0 from outside the group, at whichever broker is the coordinator."""
-        body = (text(group) + struct.pack(">i", -1) + text("") + struct.pack(">qi", -1, 1) +
-                text(topic) + struct.pack(">iiq", 1, 0, 0) + text(""))
         for server in self.servers:
             with Wire(server.kafka) as client:
-                if client.ask(OFFSET_COMMIT, 2, body).endswith(b"\0\0"):
+                if error_code(client.ask("OffsetCommit", 2, **offset_commit(group, topic, 0))) == 0:
                     return True
         return False
 

@@ -10,10 +10,11 @@ from pathlib import Path
 
 from lib.catching_up import await_current_metadata
 from lib.fake_kafka import FakeKafka
-from lib.kafka_wire import Wire, crc32c
+from lib.kafka_wire import Wire
 from lib.one_and_three import Served, on_one_and_three, run_tests, start_cluster
 from lib.partition_requests import describe_replicas
 from lib.ports import free_port
+from lib.record_batches import crc32c
 from lib.walrusd_process import PATIENCE_S, Walrusd
 
 GROUP_AUTHORIZATION_FAILED, LEADER_NOT_AVAILABLE, COORDINATOR_LOAD_IN_PROGRESS = 30, 5, 14

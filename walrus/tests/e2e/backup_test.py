@@ -6,7 +6,6 @@ import json
 import os
 import shutil
 import signal
-import struct
 import subprocess
 import tempfile
 import threading
@@ -19,11 +18,12 @@ from kafka import KafkaAdminClient, KafkaConsumer, OffsetAndMetadata
 from kafka import TopicPartition as Place
 
 from lib.catching_up import await_current_metadata, await_readable
-from lib.kafka_wire import Wire, crc32c, text
+from lib.kafka_wire import Wire
 from lib.one_and_three import TOLERATE_PAUSES, on_one_and_three, run_tests, start_cluster
+from lib.partition_requests import delete_before
+from lib.record_batches import crc32c
 from lib.walrusd_process import PATIENCE_S, Walrusd
 
-DELETE_RECORDS = 21
 FAILURE, NOT_FOUND = 1, 3
 START = 1_600_000_000_000
 
@@ -100,12 +100,8 @@ class Backup:
 
     def delete_before(self, topic: str, offset: int) -> None:
         """As soon as the leader's own disk has what was acknowledged."""
-        body = (struct.pack(">i", 1) + text(topic) + struct.pack(">iiq", 1, 0, offset) +
-                struct.pack(">i", 30_000))
         with self.wire(topic) as client:
-            self.until("the deletion",
-                       lambda: client.ask(DELETE_RECORDS, 0, body)[-10:] ==
-                       struct.pack(">qh", offset, 0))
+            self.until("the deletion", lambda: delete_before(client, topic, offset) == (offset, 0))
 
     def commit(self, group: str, offsets: dict[Place, tuple[int, str]]) -> None:
         consumer = KafkaConsumer(bootstrap_servers=self.servers[0].kafka, group_id=group,

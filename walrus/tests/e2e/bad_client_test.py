@@ -17,12 +17,14 @@ import unittest
 from pathlib import Path
 
 from lib import kafka_wire as wire
+from lib.kafka_codec import frame
 from lib.kafka_wire import Wire
 from lib.walrusd_process import PATIENCE_S, Walrusd, has_ubsan
 
 CORRUPT_MESSAGE, UNKNOWN_TOPIC, TIMED_OUT, INVALID_TOPIC, STORAGE_ERROR = 2, 3, 7, 17, 56
 INVALID_RECORD = 87
 UNSUPPORTED_VERSION = 35
+PRODUCE, METADATA, API_VERSIONS = 0, 3, 18
 IDLE_CONNECTIONS = 10_000
 
 
@@ -82,16 +84,18 @@ class BadClients(unittest.TestCase):
             good.topic_error(b"good")
             self.expect_undisturbed(server, good)
             before = self.open_sockets(server)
-            whole = wire.request(wire.METADATA, 4, wire.metadata("good"))
+            whole = wire.request("Metadata", 4, **wire.metadata("good"))
+            produce = wire.KAFKA.encode("ProduceRequest", 3, wire.produce("good", b""))
+            metadata = wire.KAFKA.encode("MetadataRequest", 4, wire.metadata("good"))
             for bad in (
                 struct.pack(">i", -1),                                  # A length below nothing.
                 struct.pack(">i", 0x7FFFFFFF) + b"x" * 1000,            # And one beyond the limit.
                 struct.pack(">i", 0),                                   # A request without a head.
-                wire.request(99, 0, b""),                               # An unknown api.
-                wire.request(wire.PRODUCE, 99, wire.produce("good", b"")),
-                wire.request(wire.METADATA, 4, b"\xff\xff\xff\xf0"),    # -16 topics.
-                wire.request(wire.METADATA, 4, b"\x7f\xff\xff\xff"),    # Two thousand million.
-                wire.request(wire.METADATA, 4, wire.metadata("good") + b"more"),
+                frame(99, 0, b""),                                      # An unknown api.
+                frame(PRODUCE, 99, produce),
+                frame(METADATA, 4, b"\xff\xff\xff\xf0"),                # -16 topics.
+                frame(METADATA, 4, b"\x7f\xff\xff\xff"),                # Two thousand million.
+                frame(METADATA, 4, metadata + b"more"),
                 b"GET / HTTP/1.1\r\nHost: walrus\r\n\r\n",
             ):
                 self.expect_closed(server, bad)
@@ -113,9 +117,9 @@ class BadClients(unittest.TestCase):
             before = self.open_sockets(server)
             resident = self.resident_bytes(server)
             requests = (
-                wire.request(wire.PRODUCE, 3, wire.produce("bad", wire.batch(b"x" * 100))),
-                wire.request(wire.FETCH, 4, wire.fetch("bad", 0)),
-                wire.request(wire.METADATA, 4, wire.metadata("bad", False)),
+                wire.request("Produce", 3, **wire.produce("bad", wire.batch(b"x" * 100))),
+                wire.request("Fetch", 4, **wire.fetch("bad", 0)),
+                wire.request("Metadata", 4, **wire.metadata("bad", False)),
             )
             for turn in range(600):
                 data = bytearray(chance.choice(requests))
@@ -160,9 +164,9 @@ class BadClients(unittest.TestCase):
     def test_an_unknown_version_of_api_versions_is_answered_for_who_asks_again(self) -> None:
         server = self.start()
         with Wire(server.kafka) as client:
-            answer = client.ask(wire.API_VERSIONS, 99, b"")
-            self.assertEqual(struct.unpack_from(">h", answer)[0], UNSUPPORTED_VERSION)
-            self.assertEqual(struct.unpack_from(">h", client.ask(wire.API_VERSIONS, 0, b""))[0], 0)
+            client.send(frame(API_VERSIONS, 99, b""))
+            self.assertEqual(client.response("ApiVersions", 0)["ErrorCode"], UNSUPPORTED_VERSION)
+            self.assertEqual(client.ask("ApiVersions", 0)["ErrorCode"], 0)
 
     def test_a_client_that_never_reads_costs_little_and_delays_nobody(self) -> None:
         server = self.start("--durability=process")
@@ -178,7 +182,7 @@ class BadClients(unittest.TestCase):
             asked = 0
             try:
                 while asked < 20_000:
-                    greedy.socket.send(wire.request(wire.FETCH, 4, wire.fetch("large", asked % 64)))
+                    greedy.socket.send(wire.request("Fetch", 4, **wire.fetch("large", asked % 64)))
                     asked += 1
             except BlockingIOError:
                 pass  # The server reads no more of it.

@@ -107,7 +107,7 @@ class CertificatePrincipals:
         def outcome(attempt) -> str:
             try:
                 return "allowed" if attempt() else "denied"
-            except (OSError, TypeError):  # Wire.produce() raises TypeError without a response.
+            except OSError:
                 return "rejected"
 
         return {outcome(attempt) for attempt in (kafka, text, admin)}

@@ -3,13 +3,13 @@
 
 import json
 import os
-import struct
 import subprocess
 import unittest
 
 from lib.catching_up import await_current_metadata
-from lib.kafka_wire import Wire, text
+from lib.kafka_wire import Wire
 from lib.one_and_three import SMALL, TOLERATE_PAUSES
+from lib.partition_requests import alter_configs
 from lib.server_case import ServerCase
 from lib.waiting import PATIENCE_S, until
 from lib.walrusd_process import Walrusd
@@ -195,10 +195,8 @@ class Changing(ClusterCase):
 
     def alter_config(self, kind: int, resource: str, name: str, value: str) -> int:
         """Sets a config with IncrementalAlterConfigs, and returns the error code."""
-        body = (struct.pack(">ib", 1, kind) + text(resource) + struct.pack(">i", 1) + text(name) +
-                b"\0" + text(value) + b"\0")
         with Wire(self.nodes[1].kafka) as client:
-            return struct.unpack_from(">h", client.ask(44, 0, body) or b"", 8)[0]
+            return alter_configs(client, resource, {name: value}, kind)
 
     def test_a_replication_throttle_holds_a_repair_until_it_is_raised(self) -> None:
         topic, broker, rate = 2, 4, "follower.replication.throttled.rate"

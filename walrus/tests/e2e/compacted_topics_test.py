@@ -8,11 +8,11 @@ import time
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, Producer, TopicPartition
 
-from lib.kafka_wire import Wire, crc32c
+from lib.kafka_wire import Wire
 from lib.one_and_three import Served, on_one_and_three, run_tests
 from lib.partition_requests import (EARLIEST, LATEST, alter_configs, append, delete_records,
-                                    describe_configs, fetch_batches, keyed_record, list_offset)
-from lib.record_batches import seal
+                                    describe_configs, fetch_batches, list_offset)
+from lib.record_batches import crc32c, record, seal
 
 INVALID_CONFIG, POLICY_VIOLATION = 40, 44
 COMPACTED_END = -1000  # Walrus's own ListOffsets timestamp.
@@ -22,7 +22,7 @@ GAP = 100_000  # The most offsets that compaction puts into one batch.
 
 def batch_of(*records: tuple[bytes, bytes | None]) -> bytes:
     now = int(time.time() * 1000)
-    data = b"".join(keyed_record(number, *record) for number, record in enumerate(records))
+    data = b"".join(record(number, 0, value, key) for number, (key, value) in enumerate(records))
     return seal(data, len(records), now, now)
 
 

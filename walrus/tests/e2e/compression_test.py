@@ -8,7 +8,7 @@ from typing import Any
 
 from confluent_kafka import Consumer, Producer, TopicPartition
 
-from lib.kafka_wire import PRODUCE, Wire, batch, produce, request
+from lib.kafka_wire import Wire, batch, produce, request
 from lib.one_and_three import on_one_and_three, run_tests
 from lib.record_batches import GZIP, batch_at, record, seal
 from lib.waiting import PATIENCE_S
@@ -56,7 +56,7 @@ class Compression:
                 topic = self.topic(compression_type=codec)
                 client = self.connect(topic)
                 batches = [(gzipped if n % 2 else batch)(each) for n, each in enumerate(values)]
-                client.send(b"".join(request(PRODUCE, 3, produce(topic, b)) for b in batches))
+                client.send(b"".join(request("Produce", 3, **produce(topic, b)) for b in batches))
                 for _ in values:
                     client.receive()
                 self.assertTrue(self.consume(topic, len(values)) == values)

@@ -4,10 +4,10 @@
 import struct
 import time
 
-from lib.kafka_wire import Answer, Wire, batch, text
+from lib.kafka_wire import Wire, batch, error_code, only
 from lib.one_and_three import on_one_and_three, run_tests
+from lib.partition_requests import alter_configs, resources
 
-DESCRIBE_CONFIGS, ALTER_CONFIGS, INCREMENTAL_ALTER = 32, 33, 44
 MESSAGE_TOO_LARGE, INVALID_CONFIG = 10, 40
 SET, APPEND = 0, 2
 OF_THE_TOPIC, DEFAULT = 1, 5
@@ -60,28 +60,16 @@ KAFKAS = {
 class Configs:
     def configs(self, topic: str, *names: str, kind: int = 2) -> dict[str, tuple[str, int, int]]:
         """Value, who set it, and type, of DescribeConfigs version 3."""
-        body = (struct.pack(">ib", 1, kind) + text(topic) + struct.pack(">i", len(names)) +
-                b"".join(text(name) for name in names) + b"\0\0")
+        fields = resources(kind, topic, ConfigurationKeys=names)
         with Wire(self.servers[0].kafka) as client:
-            answer = Answer(client.ask(DESCRIBE_CONFIGS, 3, body))
-        answer.take("i"), answer.take("i")
-        self.assertEqual(answer.take("h"), 0)
-        answer.text(), answer.take("b"), answer.text()
-        found = {}
-        for _ in range(answer.take("i")):
-            name, value = answer.text(), answer.text()
-            answer.take("b")
-            source = answer.take("b")
-            answer.take("b"), answer.take("i")
-            found[name] = value, source, answer.take("b")
-            answer.text()
-        return found
+            response = client.ask("DescribeConfigs", 3, **fields)
+        self.assertEqual(error_code(response), 0)
+        return {each["Name"]: (each["Value"], each["ConfigSource"], each["ConfigType"])
+                for each in only(response, "Configs")}
 
     def alter(self, topic: str, name: str, value: str, operation: int = SET, kind: int = 2) -> int:
-        body = (struct.pack(">ib", 1, kind) + text(topic) + struct.pack(">i", 1) + text(name) +
-                struct.pack(">b", operation) + text(value) + b"\0")
         with Wire(self.servers[0].kafka) as client:
-            return struct.unpack_from(">h", client.ask(INCREMENTAL_ALTER, 0, body), 8)[0]
+            return alter_configs(client, topic, {name: value}, kind, operation)
 
     def create(self, configs: dict[str, str]) -> tuple[str, int, str | None]:
         name = f"configs-{time.monotonic_ns()}"
@@ -171,10 +159,9 @@ class Configs:
 
     def test_alter_configs_leaves_only_the_configs_that_it_names(self) -> None:
         topic = self.topic(walrus_durability="process", min_insync_replicas=str(self.nodes))
-        body = (struct.pack(">ib", 1, 2) + text(topic) + struct.pack(">i", 1) +
-                text("retention.ms") + text("5000") + b"\0")
+        fields = resources(2, topic, Configs=[dict(Name="retention.ms", Value="5000")])
         with Wire(self.servers[0].kafka) as client:
-            self.assertEqual(struct.unpack_from(">h", client.ask(ALTER_CONFIGS, 0, body), 8)[0], 0)
+            self.assertEqual(error_code(client.ask("AlterConfigs", 0, **fields)), 0)
         self.assertEqual([name for name, config in self.configs(topic).items()
                           if config[1] == OF_THE_TOPIC], ["retention.ms"])
 

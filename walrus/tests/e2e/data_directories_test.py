@@ -16,16 +16,15 @@ import unittest
 from contextlib import closing
 from pathlib import Path
 
-from lib.kafka_wire import Answer, Wire, batch
+from lib.kafka_wire import Wire, batch
 from lib.one_and_three import SMALL
+from lib.partition_requests import move_replica
 from lib.waiting import until
 from lib.walrusd_process import ANY_PORTS, Walrusd, clean_environment, run_walrusd
 
 ARCHIVES = sorted(Path(__file__).parents[1].glob("released/*/shards.txz"))
 MOVING = sorted(Path(__file__).parents[1].glob("released/*/moving.txz"))
 TOPICS = [f"t{number}" for number in range(8)]
-ALTER_REPLICA_LOG_DIRS = 34
-DESCRIBE_LOG_DIRS = 35
 UNKNOWN_TOPIC_OR_PARTITION = 3
 LOG_DIR_NOT_FOUND = 57
 KAFKA_STORAGE_ERROR = 56
@@ -59,17 +58,10 @@ def expect_records(server, topics):
 def log_dirs(server):
     """Returns the error and the replicas (topic, size, is_future) of each directory."""
     with Wire(server.kafka) as client:
-        answer = Answer(client.ask(DESCRIBE_LOG_DIRS, 1, struct.pack(">i", -1))[4:])
-
-    def topic():
-        name, partitions = answer.text(), answer.list(lambda: [answer.take(c) for c in "iqqb"])
-        return name, partitions[0][1], bool(partitions[0][3])
-
-    def directory():
-        error, path = answer.take("h"), answer.text()
-        return path, (error, answer.list(topic))
-
-    return dict(answer.list(directory))
+        results = client.ask("DescribeLogDirs", 1, Topics=None)["Results"]
+    return {each["LogDir"]: (each["ErrorCode"], [
+        (topic["Name"], partition["PartitionSize"], partition["IsFutureKey"])
+        for topic in each["Topics"] for partition in topic["Partitions"][:1]]) for each in results}
 
 
 def topics_by_directory(server):
@@ -78,14 +70,8 @@ def topics_by_directory(server):
 
 def move(server, topic, directory):
     """Asks for partition 0 to be moved, and returns the error code."""
-    def text(value):
-        return struct.pack(">h", len(value)) + value.encode()
-
-    one = struct.pack(">i", 1)
     with Wire(server.kafka) as client:
-        response = client.ask(ALTER_REPLICA_LOG_DIRS, 1,
-                              one + text(directory) + one + text(topic) + one + bytes(4))
-    return struct.unpack(">h", response[-2:])[0]
+        return move_replica(client, topic, directory)
 
 
 def await_moves(server):

@@ -6,10 +6,9 @@ import json
 import os
 import select
 import socket
-import struct
 import unittest
 
-from lib.kafka_wire import METADATA, Answer, Wire, metadata, request
+from lib.kafka_wire import Wire, metadata, request
 from lib.one_and_three import SMALL, TOLERATE_PAUSES, run_tests, start_cluster
 from lib.ports import free_port
 from lib.text_client import TextClient
@@ -46,13 +45,13 @@ class EarlyRequests(unittest.TestCase):
         self.text.send("REGISTER early")
         until("the Kafka listener", lambda: is_listening(self.ports["kafka"]))
         self.kafka = self.enterContext(Wire(f"127.0.0.1:{self.ports['kafka']}"))
-        self.kafka.send(request(METADATA, 4, metadata("created")))
+        self.kafka.send(request("Metadata", 4, **metadata("created")))
         self.assertEqual(self.text.receive(), b"OK")
-        response = self.kafka.receive()
-        brokers = Answer(response[4:]).take("i")
-        self.assertGreater(brokers, 0)
-        error = struct.unpack_from(">h", response, response.rindex(b"created") - 4)[0]
-        self.assertIn(error, (0, 5))  # Kafka also reports LEADER_NOT_AVAILABLE for a new topic.
+        response = self.kafka.response("Metadata", 4)
+        self.assertTrue(response["Brokers"])
+        [topic] = response["Topics"]
+        # Kafka also reports LEADER_NOT_AVAILABLE for a new topic.
+        self.assertIn((topic["Name"], topic["ErrorCode"]), (("created", 0), ("created", 5)))
         changed = self.change.getresponse()
         self.assertEqual(changed.status, 200, changed.read())
 

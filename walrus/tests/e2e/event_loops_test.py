@@ -6,7 +6,6 @@ import os
 import random
 import re
 import signal
-import struct
 import subprocess
 import tempfile
 import unittest
@@ -16,13 +15,13 @@ from pathlib import Path
 from confluent_kafka import Producer
 
 from lib.certificates import Authority
-from lib.kafka_wire import FETCH, PRODUCE, Wire, batch, fetch, produce, request, text
+from lib.kafka_codec import values_of
+from lib.kafka_wire import Wire, batch, fetch, only, produce, request
 from lib.one_and_three import on_one_and_three, run_tests
 from lib.record_batches import GZIP, record, seal
 from lib.waiting import until
 from lib.walrusd_process import PATIENCE_S, Walrusd
 
-DELETE_TOPICS = 20
 CORRUPT_MESSAGE, MESSAGE_TOO_LARGE, INVALID_RECORD = 2, 10, 87
 VALUE = random.Random(1).randbytes(300_000)
 LARGE = batch(VALUE)
@@ -86,9 +85,9 @@ class OneBroker(unittest.TestCase):
         clients = [self.enterContext(Wire(self.server.kafka)) for _ in range(100)]
         self.server.send_signal(signal.SIGSTOP)  # All requests then share one flush.
         for client in clients:
-            client.send(request(PRODUCE, 3, produce("t", batch(b"x"))) * 5)
+            client.send(request("Produce", 3, **produce("t", batch(b"x"))) * 5)
         self.server.send_signal(signal.SIGCONT)
-        offsets = [[struct.unpack_from(">q", client.receive(), 17)[0] for _ in range(5)]
+        offsets = [[only(client.response("Produce", 3), "BaseOffset") for _ in range(5)]
                    for client in clients]
         self.assertEqual(offsets, [sorted(each) for each in offsets])
         self.assertEqual(sorted(offset for each in offsets for offset in each), list(range(500)))
@@ -96,22 +95,19 @@ class OneBroker(unittest.TestCase):
     def test_a_fetch_of_many_partitions_keeps_to_its_byte_limit(self):
         self.client.create_topic("wide", 60)
         one = batch(VALUE[:5000])
-        parts = b"".join(struct.pack(">ii", index, len(one)) + one for index in range(60))
-        topic = struct.pack(">i", 1) + text("wide") + struct.pack(">i", 60)
         for _ in range(3):
-            self.client.ask(PRODUCE, 3, struct.pack(">hhi", -1, -1, 30_000) + topic + parts)
-        asked = b"".join(struct.pack(">iqi", index, 0, 1 << 20) for index in range(60))
+            self.client.ask("Produce", 3, **produce("wide", one, partitions=range(60)))
         for batches in (180, 1, 100, 180):
-            head = struct.pack(">iiiib", -1, 100, 1, batches * len(one), 0)
-            response = self.client.ask(FETCH, 4, head + topic + asked)
-            self.assertEqual(response.count(VALUE[:5000]), batches)
+            fields = fetch("wide", 0, partitions=range(60), MaxBytes=batches * len(one))
+            records = b"".join(values_of(self.client.ask("Fetch", 4, **fields), "Records"))
+            self.assertEqual(records.count(VALUE[:5000]), batches)
 
     def test_it_stops_during_transfers_and_restarts_with_another_number_of_loops(self):
         self.assertEqual(self.client.produce("t", LARGE), (0, 0))
         for _ in range(20):
             with Wire(self.server.kafka) as client:
-                client.send(request(PRODUCE, 3, produce("t", LARGE)) +
-                            request(FETCH, 4, fetch("t", 0)) * 20)
+                client.send(request("Produce", 3, **produce("t", LARGE)) +
+                            request("Fetch", 4, **fetch("t", 0)) * 20)
         self.client.close()
         self.assertEqual(self.server.end(signal.SIGTERM), 0)
         self.server.flags = ("--loops=1",)
@@ -140,8 +136,7 @@ class OneBroker(unittest.TestCase):
                 self.assertEqual(self.client.create_topic("new", 4), (0, None))
                 for topic in (b"new", b"tx") * 20:
                     self.assertEqual(self.client.topic_error(topic), 0)
-                self.client.ask(DELETE_TOPICS, 1,
-                                struct.pack(">i", 1) + text("new") + struct.pack(">i", 30_000))
+                self.client.delete_topic("new")
             commits.result()
 
 

@@ -32,7 +32,7 @@ class IdlePartitions(ServerCase):
             self.assertEqual(self.session.poll({0: offset}), {})
             self.session.begin({}, wait_ms=600_000)
             self.client.produce("t", batch(b"record %d" % offset))
-            response = self.session.response()
+            response = self.session.fetched()
             self.assertEqual(list(response), [0])
             self.assertIn(b"record %d" % offset, response[0].records)
             reads.append(self.reads() - before)

@@ -1,14 +1,10 @@
 #!/usr/bin/env python3
 """Consumer groups as clients and tools of Kafka meet them, on one node and on three."""
 
-import struct
-
 from lib.group_member import Member
-from lib.kafka_wire import Answer, Wire, batch, text
+from lib.kafka_wire import Wire, batch, error_code, fetch, only
 from lib.one_and_three import Served, on_one_and_three, run_tests
-
-FETCH, OFFSET_COMMIT, OFFSET_FETCH, LIST = 1, 8, 9, 16
-DELETE_GROUPS, OFFSET_DELETE = 42, 47
+from lib.partition_requests import offset_commit, offset_fetch, topics
 
 UNKNOWN_MEMBER_ID, INVALID_SESSION_TIMEOUT, MEMBER_ID_REQUIRED = 25, 26, 79
 REBALANCE_IN_PROGRESS = 27
@@ -19,16 +15,16 @@ HOURS_MS = 1_800_000  # Longer than a test waits; the most that a session may la
 class WithGroups:
     """To be mixed with Served."""
 
-    def coordinated(self, ask):
-        """What `ask` gets from the node that coordinates groups: (error code, anything else)."""
+    def coordinated(self, api, version, fields):
+        """Returns the response of the broker that coordinates groups."""
 
         def answer():
             for server in self.servers:
                 with Wire(server.kafka) as client:
-                    error, *rest = ask(client)
-                    if error not in TRY_AGAIN:
-                        self.coordinator = server.kafka
-                        return error, *rest
+                    response = client.ask(api, version, **fields)
+                if error_code(response) not in TRY_AGAIN:
+                    self.coordinator = server.kafka
+                    return response
             return None
 
         return self.until("a coordinator", answer)
@@ -41,39 +37,20 @@ class WithGroups:
 
     def commit(self, group: str, topic: str, offset: int) -> int:
         """The error code of OffsetCommit version 2, sent from outside of the group."""
-
-        def ask(client: Wire) -> tuple[int]:
-            body = (text(group) + struct.pack(">i", -1) + text("") + struct.pack(">qi", -1, 1) +
-                    text(topic) + struct.pack(">iiq", 1, 0, offset) + text(""))
-            return struct.unpack(">h", client.ask(OFFSET_COMMIT, 2, body)[-2:])
-
-        return self.coordinated(ask)[0]
+        return error_code(self.coordinated("OffsetCommit", 2, offset_commit(group, topic, offset)))
 
     def committed(self, group: str, topic: str) -> int:
         """The offset of OffsetFetch version 1; -1: none."""
-
-        def ask(client: Wire) -> tuple[int, int]:
-            body = text(group) + struct.pack(">i", 1) + text(topic) + struct.pack(">ii", 1, 0)
-            answer = Answer(client.ask(OFFSET_FETCH, 1, body))
-            answer.take("i"), answer.text(), answer.take("i"), answer.take("i")
-            offset, _ = answer.take("q"), answer.text()
-            return answer.take("h"), offset
-
-        return self.coordinated(ask)[1]
+        response = self.coordinated("OffsetFetch", 1, offset_fetch(group, topic))
+        return only(response, "CommittedOffset")
 
     def listed(self) -> dict[str, str]:
         """The protocol type of every group, of ListGroups version 2."""
-
-        def ask(client: Wire) -> tuple[int, dict[str, str]]:
-            answer = Answer(client.ask(LIST, 2, b""))
-            answer.take("i")
-            error = answer.take("h")
-            return error, dict(answer.list(lambda: (answer.text(), answer.text())))
-
         found = {}
         for server in self.servers:  # Each tells what it coordinates.
             with Wire(server.kafka) as client:
-                found.update(ask(client)[1])
+                groups = client.ask("ListGroups", 2)["Groups"]
+            found.update((each["GroupId"], each["ProtocolType"]) for each in groups)
         return found
 
 
@@ -127,8 +104,7 @@ class Groups(WithGroups):
         self.assertEqual(self.commit("by-hand", topic, 5), 0)
         self.assertEqual(self.listed()["by-hand"], "")
         with Wire(self.coordinator) as client:
-            answer = client.ask(DELETE_GROUPS, 1, struct.pack(">i", 1) + text("left"))
-        self.assertEqual(answer[-2:], b"\0\0")
+            self.assertEqual(error_code(client.ask("DeleteGroups", 1, GroupsNames=["left"])), 0)
         self.assertNotIn("left", self.listed())
 
     def test_a_static_member_is_taken_out_by_its_name(self) -> None:
@@ -144,10 +120,9 @@ class Groups(WithGroups):
         for topic in (kept, gone):
             self.assertEqual(self.commit("some", topic, 5), 0)
         with Wire(self.coordinator) as client:
-            answer = client.ask(OFFSET_DELETE, 0, text("some") + struct.pack(">i", 1) +
-                                text(gone) + struct.pack(">ii", 1, 0))
-        self.assertEqual(struct.unpack(">h", answer[:2])[0], 0)
-        self.assertEqual(struct.unpack(">ih", answer[-6:]), (0, 0))
+            response = client.ask("OffsetDelete", 0, GroupId="some", Topics=topics(gone))
+        self.assertEqual(response["ErrorCode"], 0)
+        self.assertEqual(only(response, "Partitions"), [dict(PartitionIndex=0, ErrorCode=0)])
         self.assertEqual(self.committed("some", gone), -1)
         self.assertEqual(self.committed("some", kept), 5)
 
@@ -157,10 +132,9 @@ class Groups(WithGroups):
         with self.wire(topic) as client:
             for _ in range(3):
                 self.assertEqual(client.produce(topic, batch(b"x" * 500))[0], 0)
-            body = (struct.pack(">iiiibi", -1, HOURS_MS, 1 << 20, 50 << 20, 0, 1) + text(topic) +
-                    struct.pack(">iiqi", 1, 0, 0, 1_200))
+            fields = fetch(topic, 0, 1_200, MaxWaitMs=HOURS_MS, MinBytes=1 << 20)
             client.socket.settimeout(30)
-            self.assertGreater(len(client.ask(FETCH, 4, body)), 1_000)
+            self.assertGreater(len(only(client.ask("Fetch", 4, **fields), "Records")), 1_000)
 
 
 class Alone(WithGroups, Served):

@@ -1,28 +1,22 @@
 #!/usr/bin/env python3
 """What is kept, and what is not: DeleteRecords, expired records, and what groups committed."""
 
-import struct
 import time
 
-from lib.kafka_wire import Answer, Wire, crc32c, text, varint
+from lib.kafka_codec import values_of
+from lib.kafka_wire import Wire, error_code, only
 from lib.one_and_three import on_one_and_three, run_tests
+from lib.partition_requests import (EARLIEST, LATEST, delete_before, list_offset, offset_commit,
+                                    offset_fetch)
+from lib.record_batches import record, seal
 
-LIST_OFFSETS, OFFSET_COMMIT, OFFSET_FETCH, FIND_COORDINATOR, DELETE_RECORDS = 2, 8, 9, 10, 21
 OUT_OF_RANGE = 1
-EARLIEST, LATEST = -2, -1
 
 
 def batch(records: int, timestamp_ms: int) -> bytes:
     """Records "0", "1" and so on in one batch."""
-    body = b""
-    for number in range(records):
-        value = str(number).encode()
-        record = b"\0" + varint(0) + varint(number) + varint(-1) + varint(len(value)) + value
-        body += varint(len(record) + 1) + record + varint(0)
-    checked = struct.pack(">hiqqqhii", 0, records - 1, timestamp_ms, timestamp_ms, -1, -1, -1,
-                          records) + body
-    body = struct.pack(">ibI", -1, 2, crc32c(checked)) + checked
-    return struct.pack(">qi", 0, len(body)) + body
+    body = b"".join(record(number, 0, b"%d" % number) for number in range(records))
+    return seal(body, records, timestamp_ms, timestamp_ms)
 
 
 def now_ms() -> int:
@@ -40,16 +34,13 @@ class Keeping:
 
     def delete_before(self, topic: str, offset: int) -> tuple[int, int]:
         """The low watermark and the error code of DeleteRecords version 0."""
-        body = (struct.pack(">i", 1) + text(topic) + struct.pack(">iiq", 1, 0, offset) +
-                struct.pack(">i", 30_000))
         with self.wire(topic) as client:
-            return struct.unpack(">qh", client.ask(DELETE_RECORDS, 0, body)[-10:])
+            return delete_before(client, topic, offset)
 
     def offset(self, topic: str, which: int) -> int:
         """ListOffsets version 1; -1 while the partition has no leader."""
-        body = struct.pack(">ii", -1, 1) + text(topic) + struct.pack(">iiq", 1, 0, which)
         with self.wire(topic) as client:
-            error, _, offset = struct.unpack(">hqq", client.ask(LIST_OFFSETS, 1, body)[-18:])
+            error, offset = list_offset(client, topic, which)
             return offset if error == 0 else -1
 
     def fetch_error(self, topic: str, offset: int) -> int:
@@ -64,21 +55,20 @@ class Keeping:
 
     def coordinator(self, group: str) -> Wire | None:
         with Wire(self.servers[0].kafka) as client:
-            answer = Answer(client.ask(FIND_COORDINATOR, 0, text(group)))
-        error, _, host, port = answer.take("h"), answer.take("i"), answer.text(), answer.take("i")
-        return Wire(f"{host}:{port}") if error == 0 else None
+            address = client.coordinator(group)
+        return Wire(address) if address else None
 
     def commit(self, group: str, topic: str, offset: int, metadata: str) -> None:
         """OffsetCommit version 6, with leader epoch 3."""
-        body = (text(group) + struct.pack(">i", -1) + text("") + struct.pack(">i", 1) +
-                text(topic) + struct.pack(">iiqi", 1, 0, offset, 3) + text(metadata))
+        fields = offset_commit(group, topic, offset, CommittedLeaderEpoch=3,
+                               CommittedMetadata=metadata)
 
         def committed() -> bool:
             client = self.coordinator(group)
             if client is None:
                 return False
             with client:
-                return client.ask(OFFSET_COMMIT, 6, body)[-2:] == b"\0\0"
+                return error_code(client.ask("OffsetCommit", 6, **fields)) == 0
         self.until("a commit", committed)
 
     def committed(self, group: str, topic: str) -> tuple[int, int, str] | None:
@@ -86,12 +76,11 @@ class Keeping:
         client = self.coordinator(group)
         if client is None:
             return None
-        body = text(group) + struct.pack(">i", 1) + text(topic) + struct.pack(">ii", 1, 0)
         with client:
-            answer = Answer(client.ask(OFFSET_FETCH, 5, body))
-        answer.take("i"), answer.take("i"), answer.text(), answer.take("i"), answer.take("i")
-        found = answer.take("q"), answer.take("i"), answer.text()
-        return found if (answer.take("h"), answer.take("h")) == (0, 0) else None
+            response = client.ask("OffsetFetch", 5, **offset_fetch(group, topic))
+        if any(values_of(response, "ErrorCode")):
+            return None
+        return only(response, "CommittedOffset", "CommittedLeaderEpoch", "Metadata")
 
     def test_records_are_deleted_up_to_the_offset_that_was_asked_for(self) -> None:
         topic = self.topic(retention_ms="-1")

@@ -1,43 +1,28 @@
 #!/usr/bin/python3
 """Leader hints (KIP-951): a broker that does not lead a partition names the broker that does."""
 
-import struct
+import contextlib
 import unittest
 
-from lib.kafka_wire import FETCH, METADATA, PRODUCE, Wire, batch
+from lib.kafka_wire import Wire, batch, only, produce
 from lib.one_and_three import TOLERATE_PAUSES
 from lib.ports import free_port
 from lib.server_case import ClusterCase
 from lib.waiting import until
 
-
-def compact(data: bytes) -> bytes:
-    return bytes([len(data) + 1]) + data
-
-
-def only_tag(tag: int, data: bytes) -> bytes:
-    return bytes([1, tag, len(data)]) + data
-
-
-# The requests begin with the tagged fields of their header.
-TOPIC = compact(b"hinted")
-PRODUCE_REQUEST = (b"\0\0" + struct.pack(">hib", -1, 30_000, 2) + TOPIC + b"\2" + bytes(4) +
-                   compact(batch(b"x")) + bytes(3))
-
-
-def fetch_request(topic_id: bytes) -> bytes:
-    return (struct.pack(">biiibiib", 0, 0, 1, 1_000, 0, 0, -1, 2) + topic_id +
-            struct.pack(">biiqiqi", 2, 0, -1, 0, -1, -1, 1_000) + b"\0\0\1\1\0")
+NO_LEADER, NO_EPOCH = dict(LeaderId=-1, LeaderEpoch=-1), dict(Epoch=-1, EndOffset=-1)
+NO_OTHER_TAGS = dict(DivergingEpoch=NO_EPOCH, SnapshotId=NO_EPOCH)
 
 
 class LeaderHints(ClusterCase):
-    def expect(self, address: str, api: int, version: int, body: bytes, end: bytes) -> None:
-        """Waits for a response with this end, because the broker learns of the topic later."""
-        def ask() -> bytes:
-            with Wire(address) as client:
-                return client.ask(api, version, body) or b""
+    def expect(self, address, api, version, fields, **expected) -> None:
+        """Waits for a response with these values, because the broker learns of the topic later."""
+        def ask():
+            with Wire(address) as client, contextlib.suppress(ConnectionError):
+                return client.ask(api, version, **fields)
 
-        until(lambda: f"{ask()!r} to end with {end!r}", lambda: ask().endswith(end))
+        until(lambda: f"{ask()} to have {expected}",
+              lambda: (found := ask()) and only(found, *expected) == tuple(expected.values()))
 
     def test_a_follower_names_the_leader_at_the_clients_listener(self) -> None:
         outside = {number: f"127.0.0.1:{free_port()}" for number in (1, 2)}
@@ -47,20 +32,25 @@ class LeaderHints(ClusterCase):
         with Wire(self.nodes[1].kafka) as client:
             self.assertEqual(client.create_topic("hinted")[0], 0)
             until("a leader", lambda: client.leader("hinted"))
-            metadata = client.ask(METADATA, 12, bytes(5)) or b""
-        topic_id, leader, epoch = struct.unpack_from(">16s8xii", metadata.partition(TOPIC)[2])
-        hint = struct.pack(">iib", leader, epoch, 0)
+            metadata = client.ask("Metadata", 12, Topics=None, AllowAutoTopicCreation=False)
+        topic_id, leader, epoch = only(metadata, "TopicId", "LeaderId", "LeaderEpoch")
+        append = produce("hinted", batch(b"x"))
+        fetch = dict(MinBytes=1, MaxBytes=1_000, Topics=[
+            dict(TopicId=topic_id, Partitions=[dict(Partition=0, PartitionMaxBytes=1_000)])])
 
         for addresses in (outside, {number: node.kafka for number, node in self.nodes.items()}):
             host, port = addresses[leader].split(":")
-            endpoints = only_tag(0, struct.pack(">bi", 2, leader) + compact(host.encode()) +
-                                 struct.pack(">i", int(port)) + compact(b"r%d" % leader) + b"\0")
-            follower, fetch = addresses[3 - leader], fetch_request(topic_id)
-            self.expect(follower, PRODUCE, 10, PRODUCE_REQUEST,
-                        only_tag(0, hint) + bytes(5) + endpoints)
-            self.expect(follower, FETCH, 16, fetch, only_tag(1, hint) + bytes(1) + endpoints)
-            self.expect(follower, PRODUCE, 9, PRODUCE_REQUEST, b"leader" + bytes(7))
-            self.expect(follower, FETCH, 15, fetch, b"\xff\1" + bytes(3))
+            hint = dict(CurrentLeader=dict(LeaderId=leader, LeaderEpoch=epoch), NodeEndpoints=[
+                dict(NodeId=leader, Host=host, Port=int(port), Rack=f"r{leader}")])
+            follower = addresses[3 - leader]
+            self.expect(follower, "Produce", 10, append, **hint)
+            self.expect(follower, "Fetch", 16, fetch, **hint, **NO_OTHER_TAGS)
+            # The codec rejects the tags that these versions do not have.
+            with Wire(follower) as client:
+                until("a rejection", lambda: str(
+                    only(client.ask("Produce", 9, **append), "ErrorMessage")).endswith("leader"))
+            self.expect(follower, "Fetch", 15, fetch, Records=b"", PreferredReadReplica=-1,
+                        CurrentLeader=NO_LEADER, **NO_OTHER_TAGS)
 
 
 if __name__ == "__main__":

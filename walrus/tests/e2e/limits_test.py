@@ -5,50 +5,19 @@ import json
 import os
 import re
 import signal
-import struct
 import unittest
 from pathlib import Path
 
-from lib.kafka_wire import (CREATE_TOPICS, FETCH, METADATA, PRODUCE, Answer, Wire, batch, fetch,
-                        request, text)
+from lib.client_crowd import fetch_all
+from lib.kafka_codec import values_of
+from lib.kafka_wire import Wire, batch, create_topics, fetch, produce, request
 from lib.one_and_three import SMALL, on_one_and_three, run_tests
+from lib.partition_requests import offset_commit
 from lib.ports import free_port
 from lib.waiting import until
 from lib.walrusd_process import Walrusd
 
-OFFSET_COMMIT = 8
 MIB = 1 << 20
-
-
-def partitions(topic: str, bodies: list[bytes]) -> bytes:
-    """An array of one topic, with a body for each partition behind its number."""
-    numbered = b"".join(struct.pack(">i", i) + body for i, body in enumerate(bodies))
-    return struct.pack(">i", 1) + text(topic) + struct.pack(">i", len(bodies)) + numbered
-
-
-def fetch_all(topic: str, count: int) -> bytes:
-    """As clients ask by default: 50 MB in all, 1 MB of each partition."""
-    return (struct.pack(">iiiibi", -1, 500, 1, 50 * MIB, 0, 1) +
-            partitions(topic, [struct.pack(">qi", 0, MIB)] * count)[4:])
-
-
-def create_many(names: list[str]) -> bytes:
-    topics = b"".join(text(name) + struct.pack(">ihii", 1, -1, 0, 0) for name in names)
-    return struct.pack(">i", len(names)) + topics + struct.pack(">i?", 60_000, False)
-
-
-def errors_of_topics(answer: bytes) -> set[int]:
-    """Of CreateTopics version 2."""
-    reader = Answer(answer)
-    reader.take("i")
-
-    def one() -> int:
-        reader.text()
-        error = reader.take("h")
-        reader.text()
-        return error
-
-    return set(reader.list(one))
 
 
 def peak_memory(server: Walrusd) -> int:
@@ -77,40 +46,39 @@ class Limits:
         one = batch(b"x" * 50)
         for server in self.servers:
             with Wire(server.kafka) as client:
-                client.ask(PRODUCE, 3, struct.pack(">hhi", -1, -1, 30_000) +
-                           partitions(topic, [struct.pack(">i", len(one)) + one] * count))
+                client.ask("Produce", 3, **produce(topic, one, partitions=range(count)))
                 client.produce(topic, batch(bytes(300_000)))  # A log reads on as far as that.
         for partition in range(count):
             self.await_readable(topic, partition)
         found = 0
         for server in self.servers:
             with Wire(server.kafka) as client:
-                client.ask(FETCH, 4, fetch_all(topic, 1))
+                client.send(fetch_all(topic, 1))
+                client.receive()
                 peak_memory(server)
                 before = peak_memory(server)
-                found += client.ask(FETCH, 4, fetch_all(topic, count)).count(b"x" * 50)
+                client.send(fetch_all(topic, count))
+                found += client.receive().count(b"x" * 50)
                 self.assertLess(peak_memory(server) - before, 40 * MIB)
         self.assertEqual(found, count)
 
     def test_a_thousand_topics_of_one_request_are_a_few_syncs(self) -> None:
         before = self.syncs()
         with Wire(self.servers[0].kafka) as client:
-            names = [f"many-{i}" for i in range(1000)]
-            self.assertEqual(errors_of_topics(client.ask(CREATE_TOPICS, 2, create_many(names))),
-                             {0})
+            fields = dict(create_topics(f"many-{i}" for i in range(1000)), timeoutMs=60_000)
+            response = client.ask("CreateTopics", 2, **fields)
+        self.assertEqual(set(values_of(response, "ErrorCode")), {0})
         self.assertLess(self.syncs() - before, 300)
 
     def test_unknown_names_are_made_with_a_few_syncs(self) -> None:
         before = self.syncs()
         with Wire(self.servers[0].kafka) as client:
-            names = b"".join(text(f"asked-{i}") for i in range(500))
-            client.ask(METADATA, 4, struct.pack(">i", 500) + names + b"\1")
+            client.ask("Metadata", 4, Topics=[dict(Name=f"asked-{i}") for i in range(500)])
             self.until("the last one", lambda: self.leader("asked-499"))
         self.assertLess(self.syncs() - before, 300)
 
     def test_pages_tell_of_very_many_offsets(self) -> None:
         topic = self.topic(100)
-        offsets = partitions(topic, [struct.pack(">q", 0) + text("")] * 100)
         coordinator = self.servers[0]
         for server in self.servers:
             state = json.loads(server.get("/v1/node"))
@@ -119,9 +87,8 @@ class Limits:
             self.assertGreater(state["node_id"], -1)
         with Wire(coordinator.kafka) as client:
             for i in range(40):
-                client.send(request(OFFSET_COMMIT, 2, text(f"group-{i}") +
-                                    struct.pack(">i", -1) + text("") + struct.pack(">q", -1) +
-                                    offsets))
+                fields = offset_commit(f"group-{i}", topic, 0, partitions=range(100))
+                client.send(request("OffsetCommit", 2, **fields))
             for _ in range(40):
                 client.receive()
         groups = json.loads(coordinator.get("/v1/groups"))["groups"]
@@ -145,7 +112,7 @@ class ReadersThatLeave(unittest.TestCase):
                 pass
             for _ in range(60):
                 self.assertEqual(client.produce("deep", large)[0], 0)
-        asked = request(FETCH, 4, fetch("deep", 0))
+        asked = request("Fetch", 4, **fetch("deep", 0))
         for _ in range(50):
             reader = Wire(server.kafka)
             reader.send(asked * 50)

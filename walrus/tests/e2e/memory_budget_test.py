@@ -6,7 +6,7 @@ import subprocess
 from typing import Any
 
 from lib.client_crowd import Crowd, fetch_all, fetched_bytes, produce_error
-from lib.kafka_wire import PRODUCE, batch, produce, request
+from lib.kafka_wire import batch, produce, request
 from lib.one_and_three import Served, run_tests
 from lib.walrusd_process import PATIENCE_S
 
@@ -38,7 +38,7 @@ class MemoryBudget(Served):
             self.assertLess(held["used_bytes"], held["limit_bytes"] + 3 * BATCH_BYTES)
 
             with Crowd(server.kafka, 20) as producers:
-                producers.send(request(PRODUCE, 3, produce(backlog, large)))
+                producers.send(request("Produce", 3, **produce(backlog, large)))
                 self.assertEqual(producers.receive(produce_error), [0] * 20)
             with self.wire(tail) as other:
                 self.assertEqual(other.produce(tail, batch(b"news"))[0], 0)

@@ -8,7 +8,6 @@ import gzip
 import json
 import os
 import random
-import struct
 import subprocess
 import tempfile
 import time
@@ -19,17 +18,16 @@ from confluent_kafka import Consumer, Producer, TopicPartition
 
 from lib.changing_source import (commit, committed, delete_group, delete_topic,
                                  migrate_changing_source, records)
-from lib.kafka_wire import Wire, batch, text
+from lib.kafka_wire import Wire, batch
 from lib.one_and_three import SMALL, TOLERATE_PAUSES, start_cluster
 from lib.partition_requests import (EARLIEST, LATEST, alter_configs, delete_records,
-                                    describe_configs, keyed_record, list_offset)
+                                    describe_configs, list_offset, set_quota, topics)
 from lib.ports import free_port
 from lib.record_batches import GZIP, batch_at, record, seal
 from lib.server_case import ServerCase
 from lib.share_member import share_member
 from lib.waiting import PATIENCE_S, until
 
-ALTER_CLIENT_QUOTAS = 49
 HIGH = 5_000_000_000
 DAY_MS = 86_400_000
 PINNED = {"cleanup.policy": "delete", "retention.bytes": "-1", "retention.ms": str(7 * DAY_MS)}
@@ -393,9 +391,8 @@ class Migration(TwoClusters):
         began = time.monotonic()
         self.backup("--max-rate=300kB")
         self.assertGreater(time.monotonic() - began, 0.3)
-        self.old.ask(ALTER_CLIENT_QUOTAS, 0, struct.pack(">ii", 1, 1) + text("user") +
-                     text("ANONYMOUS") + struct.pack(">i", 1) + text("consumer_byte_rate") +
-                     struct.pack(">d??", 150_000, False, False))
+        self.old.ask("AlterClientQuotas", 0,
+                     **set_quota("ANONYMOUS", "consumer_byte_rate", 150_000))
         self.assertIn("the quota of user ANONYMOUS", self.migrate("--cut-over", code=1))
         report = self.migrate("--cut-over", "--max-rate=1MB", "--without-users")
         self.assertEqual(report["verified_records"], 4)
@@ -522,9 +519,8 @@ class Omissions(TwoClusters):
         self.run_command(*self.cli(self.source), "topics", "create", "t", "-p", "2", "-r", "2",
                          code=0)
         with Wire(self.source.kafka) as client:
-            # AlterPartitionReassignments moves partition 0 to broker 1 alone.
-            client.ask(45, 0, b"\0" + struct.pack(">i", 30_000) + b"\2\2t\2"
-                       + struct.pack(">ibi", 0, 2, 1) + b"\0\0\0")
+            client.ask("AlterPartitionReassignments", 0, TimeoutMs=30_000,
+                       Topics=topics("t", Replicas=[1]))
         describe = (*self.cli(self.source), "topics", "describe", "t")
         until("the reassignment", lambda: '"replicas": [1]' in json.dumps(
             self.run_command(*describe, code=0)))
@@ -579,7 +575,7 @@ class DifferentBrokers(TwoClusters):
 
     def test_keys_whose_tombstones_expired_during_a_pause_do_not_come_back(self):
         def write(key, value):
-            self.fill(seal(keyed_record(0, key, value), 1, 5, 5))
+            self.fill(seal(record(0, 0, value, key), 1, 5, 5))
 
         def is_key_gone():
             write(b"filler", b"value")
@@ -592,7 +588,7 @@ class DifferentBrokers(TwoClusters):
         write(b"erased", b"value")
         self.copy_and_kill("t", 1)
         write(b"erased", None)
-        self.fill(seal(b"".join(keyed_record(i, b"filler", b"") for i in range(200)), 200, 5, 5))
+        self.fill(seal(b"".join(record(i, 0, b"", b"filler") for i in range(200)), 200, 5, 5))
         until("compaction", is_key_gone)
         self.assertIn("tombstones expired", str(self.migrate("--cut-over")))
         self.assertNotIn("erased", str(records(self.target.kafka, "t")))
@@ -600,7 +596,7 @@ class DifferentBrokers(TwoClusters):
 
     def test_compaction_in_the_target_does_not_hide_a_late_record_of_the_source(self):
         def write(client, key):
-            self.assertEqual(client.produce("t", seal(keyed_record(0, key, key), 1, 5, 5))[0], 0)
+            self.assertEqual(client.produce("t", seal(record(0, 0, key, key), 1, 5, 5))[0], 0)
 
         def is_compacted():
             write(self.new, b"copied")

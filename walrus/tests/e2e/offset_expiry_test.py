@@ -1,31 +1,26 @@
 #!/usr/bin/env python3
 """Committed offsets expire in a new cluster without any setting, and the group limits apply."""
 
-import struct
-
-from lib.kafka_wire import Answer, Wire, text
+from lib.kafka_wire import Wire, error_code, only
 from lib.one_and_three import Served, run_tests
+from lib.partition_requests import offset_commit, offset_fetch
 
-OFFSET_COMMIT, OFFSET_FETCH, JOIN_GROUP = 8, 9, 11
 MEMBER_ID_REQUIRED, GROUP_MAX_SIZE_REACHED = 79, 81
 
 
 class OffsetExpiry(Served):
     flags = ("--retention-check-interval-ms=100", "--group-max-size=1")
 
-    def ask(self, api: int, version: int, body: bytes) -> bytes:
+    def ask(self, api, version, **fields):
         with Wire(self.servers[0].kafka) as client:
-            return client.ask(api, version, body) or b""
+            return client.ask(api, version, **fields)
 
     def commit(self, group: str, topic: str, retention_ms: int) -> None:
-        body = (text(group) + struct.pack(">ihqi", -1, 0, retention_ms, 1) + text(topic) +
-                struct.pack(">iiqh", 1, 0, 7, 0))
-        self.until("a commit", lambda: self.ask(OFFSET_COMMIT, 2, body).endswith(b"\0\0"))
+        fields = dict(offset_commit(group, topic, 7), RetentionTimeMs=retention_ms)
+        self.until("a commit", lambda: error_code(self.ask("OffsetCommit", 2, **fields)) == 0)
 
     def committed(self, group: str, topic: str) -> int:
-        partition = struct.pack(">i", 1) + text(topic) + struct.pack(">ii", 1, 0)
-        response = self.ask(OFFSET_FETCH, 1, text(group) + partition)
-        return Answer(response[len(partition):]).take("q")
+        return only(self.ask("OffsetFetch", 1, **offset_fetch(group, topic)), "CommittedOffset")
 
     def test_the_retention_time_of_a_commit_replaces_the_default_of_a_week(self) -> None:
         topic = self.topic()
@@ -38,11 +33,10 @@ class OffsetExpiry(Served):
         self.assertIn("walrus_offset_expirations_total 1\n", metrics)
 
     def test_a_full_group_is_reported_to_the_client_in_the_log_and_in_a_metric(self) -> None:
-        body = (text("full") + struct.pack(">ii", 60_000, 60_000) + text("") + text("consumer") +
-                struct.pack(">i", 1) + text("range") + struct.pack(">i", 0))
-
         def join() -> int:
-            return Answer(self.ask(JOIN_GROUP, 4, body)[4:]).take("h")
+            return error_code(self.ask(
+                "JoinGroup", 4, GroupId="full", SessionTimeoutMs=60_000, RebalanceTimeoutMs=60_000,
+                ProtocolType="consumer", Protocols=[dict(Name="range")]))
 
         self.until("the first member", lambda: join() == MEMBER_ID_REQUIRED)
         self.assertEqual(join(), GROUP_MAX_SIZE_REACHED)

@@ -2,10 +2,9 @@
 """Timestamp limits, LogAppendTime, segment rollovers and the announced Kafka version."""
 
 import json
-import struct
 import time
 
-from lib.kafka_wire import API_VERSIONS, Wire
+from lib.kafka_wire import Wire
 from lib.one_and_three import on_one_and_three, run_tests
 from lib.partition_requests import (EARLIEST, LATEST, append, describe_configs, fetch_batches,
                                     list_offset)
@@ -90,15 +89,14 @@ class ProduceRules:
 
     def test_api_versions_announces_the_features_of_kafka_4_4(self) -> None:
         with Wire(self.servers[0].kafka) as client:
-            response = client.ask(API_VERSIONS, 3, b"\0" + b"\x05test" + b"\x021" + b"\0")
-        feature = b"\x05\x0egroup.version" + struct.pack(">hh", 1, 1) + b"\0"
-        feature += b"\x11metadata.version" + struct.pack(">hh", 33, 33) + b"\0"
-        feature += b"\x0eshare.version" + struct.pack(">hh", 2, 2) + b"\0"
-        feature += b"\x14transaction.version" + struct.pack(">hh", 2, 2) + b"\0"
-        epoch = struct.pack(">q", 2)
-        size = bytes([len(feature)])
-        tags = b"\x03" + b"\0" + size + feature + b"\x01\x08" + epoch + b"\x02" + size + feature
-        self.assertEqual(response[-len(tags):], tags)
+            response = client.ask("ApiVersions", 3, ClientSoftwareName="test",
+                                  ClientSoftwareVersion="1")
+        levels = [("group.version", 1, 1), ("metadata.version", 33, 33), ("share.version", 2, 2),
+                  ("transaction.version", 2, 2)]
+        for kind in ("SupportedFeatures", "FinalizedFeatures"):
+            self.assertEqual([tuple(feature.values()) for feature in response[kind]], levels)
+        self.assertEqual(response["FinalizedFeaturesEpoch"], 2)
+        self.assertFalse(response["ZkMigrationReady"])
 
 
 if __name__ == "__main__":

@@ -1,16 +1,14 @@
 #!/usr/bin/python3
 """What a producer may send, and how one goes on that the log does not know."""
 
-import struct
 import zlib
 
 from confluent_kafka import Producer
 
-from lib.kafka_wire import PRODUCE, Answer, Wire, produce, text, varint
+from lib.kafka_wire import Wire, only, produce
 from lib.one_and_three import on_one_and_three, run_tests
-from lib.record_batches import GZIP, batch_at, record, seal
+from lib.record_batches import GZIP, batch_at, record, seal, varint
 
-DELETE_TOPICS = 20
 NO_ERROR, MESSAGE_TOO_LARGE, OUT_OF_ORDER, INVALID_RECORD = 0, 10, 45, 87
 START = 1_700_000_000_000
 
@@ -27,19 +25,10 @@ def expanding(size: int) -> bytes:
     return seal(packed, 1, START, START, codec=GZIP)
 
 
-def delete_topic(client: Wire, topic: str) -> int:
-    """The error code of DeleteTopics version 1."""
-    answer = client.ask(DELETE_TOPICS, 1,
-                        struct.pack(">i", 1) + text(topic) + struct.pack(">i", 30_000))
-    return struct.unpack(">h", answer[-2:])[0]
-
-
 def append(client: Wire, topic: str, producer: tuple[int, int, int]) -> tuple[int, int, int]:
     """Error code, offset and log start of Produce version 5 for a batch of two records."""
-    answer = Answer(client.ask(PRODUCE, 5, produce(topic, batch_at([START, START], b"x", producer))))
-    answer.take("i"), answer.text(), answer.take("i"), answer.take("i")
-    error, offset, _ = answer.take("h"), answer.take("q"), answer.take("q")
-    return error, offset, answer.take("q")
+    response = client.ask("Produce", 5, **produce(topic, batch_at([START, START], b"x", producer)))
+    return only(response, "ErrorCode", "BaseOffset", "LogStartOffset")
 
 
 @on_one_and_three
@@ -47,7 +36,7 @@ class Producers:
     def recreate(self, topic: str) -> None:
         """Deletes the topic and makes it again under its name."""
         with Wire(self.servers[0].kafka) as client:
-            self.assertEqual(delete_topic(client, topic), NO_ERROR)
+            self.assertEqual(client.delete_topic(topic), NO_ERROR)
             for server in self.servers:
                 self.until("its end", lambda at=server.kafka: self.is_unknown(at, topic))
             self.assertEqual(client.create_topic(topic), (NO_ERROR, None))

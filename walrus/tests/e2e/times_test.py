@@ -5,48 +5,27 @@ import random
 import struct
 import time
 
-from lib.kafka_wire import PRODUCE, Answer, Wire, produce, text
+from lib.kafka_wire import Wire, only
 from lib.one_and_three import on_one_and_three, run_tests
+from lib.partition_requests import append, delete_before, epoch_end, list_offsets
 from lib.record_batches import batch_at, record, seal
 
-LIST_OFFSETS, DELETE_RECORDS, OFFSET_FOR_LEADER_EPOCH = 2, 21, 23
 NO_ERROR, UNSUPPORTED_VERSION = 0, 35
 NOTHING = (NO_ERROR, -1, -1)
 START = 1_700_000_000_000
 
 
-def one_partition(topic: str, body: bytes) -> bytes:
-    return struct.pack(">i", 1) + text(topic) + struct.pack(">ii", 1, 0) + body
-
-
 def first_since(client: Wire, topic: str, when: int) -> tuple[int, int, int]:
     """Error code, timestamp and offset of ListOffsets version 1."""
-    answer = client.ask(LIST_OFFSETS, 1,
-                        struct.pack(">i", -1) + one_partition(topic, struct.pack(">q", when)))
-    return struct.unpack(">hqq", answer[-18:])
-
-
-def epoch_end(client: Wire, topic: str, epoch: int) -> int:
-    """Returns the end offset of OffsetForLeaderEpoch version 2."""
-    answer = client.ask(OFFSET_FOR_LEADER_EPOCH, 2,
-                        one_partition(topic, struct.pack(">ii", -1, epoch)))
-    return struct.unpack(">q", answer[-8:])[0]
-
-
-def delete_before(client: Wire, topic: str, offset: int) -> tuple[int, int]:
-    """The low watermark and the error code of DeleteRecords version 0."""
-    answer = client.ask(DELETE_RECORDS, 0, one_partition(topic, struct.pack(">q", offset)) +
-                        struct.pack(">i", 30_000))
-    return struct.unpack(">qh", answer[-10:])
+    response = client.ask("ListOffsets", 1, **list_offsets(topic, when))
+    return only(response, "ErrorCode", "Timestamp", "Offset")
 
 
 def append_time(client: Wire, topic: str, batch: bytes) -> int:
     """What Produce version 3 says about it; -1: the producer's own time was kept."""
-    answer = Answer(client.ask(PRODUCE, 3, produce(topic, batch)))
-    answer.take("i"), answer.text(), answer.take("i"), answer.take("i")
-    error, _ = answer.take("h"), answer.take("q")
+    error, _, time_ms = append(client, topic, batch)
     assert error == NO_ERROR, error
-    return answer.take("q")
+    return time_ms
 
 
 @on_one_and_three

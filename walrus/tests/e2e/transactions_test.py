@@ -12,7 +12,7 @@ import kafka
 from confluent_kafka import KafkaException, Producer, TopicPartition
 
 from lib.committed import committed_offset, consumer_of, read
-from lib.kafka_wire import Wire, text
+from lib.kafka_wire import Wire
 from lib.one_and_three import on_one_and_three, run_tests, start_cluster
 from lib.walrusd_process import PATIENCE_S
 
@@ -93,7 +93,7 @@ class Transactions:
                                              group.consumer_group_metadata(), PATIENCE_S)
         producer.commit_transaction(PATIENCE_S)
         group.close()
-        key = b"\0\1" + text("watched") + text(topic) + bytes(4)
+        key = b"\0\1\0\7watched" + struct.pack(">h", len(topic)) + topic.encode() + bytes(4)
         shown = self.until("the offset", lambda: [
             value for _, named, value in read(self.bootstrap, feed) if named == key])
         self.assertEqual(struct.unpack_from(">hq", shown[0]), (3, 7))

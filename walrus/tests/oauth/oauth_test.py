@@ -6,8 +6,8 @@ import time
 import unittest
 
 from lib.identity_provider import CLIENT_ID, CLIENT_SECRET, IdentityProvider
-from lib.kafka_wire import Wire, text
-from lib.oauth_client import SASL_HANDSHAKE, authenticate, is_served, send_token
+from lib.kafka_wire import Wire
+from lib.oauth_client import authenticate, is_served, send_token
 from lib.one_and_three import SMALL
 from lib.server_case import ServerCase
 from lib.waiting import PATIENCE_S, until
@@ -59,9 +59,10 @@ class OAuth(ServerCase):
     def test_a_connection_cannot_try_another_token_after_a_rejection(self):
         self.serve()
         with Wire(self.server.kafka) as client:
-            self.assertIn(b"invalid_token", send_token(client, self.provider.token(aud="other")))
-            response = client.ask(SASL_HANDSHAKE, 1, text("OAUTHBEARER"))
-        self.assertEqual(int.from_bytes(response[:2], "big"), ILLEGAL_SASL_STATE)
+            rejection = send_token(client, self.provider.token(aud="other"))
+            self.assertIn(b"invalid_token", rejection["AuthBytes"])
+            response = client.ask("SaslHandshake", 1, Mechanism="OAUTHBEARER")
+        self.assertEqual(response["ErrorCode"], ILLEGAL_SASL_STATE)
 
     def test_a_rejection_logs_the_check_and_not_the_token(self):
         self.serve()

@@ -4,7 +4,6 @@ import json
 import os
 import re
 import shutil
-import struct
 import subprocess
 from pathlib import Path
 from typing import Any
@@ -14,8 +13,9 @@ from confluent_kafka import Producer  # type: ignore
 from buckets import KEYS, MinioBucket
 from lib.cluster import Cluster
 from lib.committed import read
-from lib.kafka_wire import Wire, text
+from lib.kafka_wire import Wire, error_code, only
 from lib.one_and_three import SMALL, TOLERATE_PAUSES
+from lib.partition_requests import list_offsets
 from lib.server_case import ServerCase
 from lib.waiting import PATIENCE_S, until
 from lib.walrusd_process import Walrusd, clean_environment
@@ -23,7 +23,6 @@ from lib.walrusd_process import Walrusd, clean_environment
 TIERED = {"remote.storage.enable": "true", "segment.bytes": str(1 << 20),
           "local.retention.bytes": "1", "retention.ms": "-1"}
 RECORDS_PER_SEGMENT = 105
-LIST_OFFSETS = 2
 LATEST, EARLIEST, EARLIEST_LOCAL = -1, -2, -4
 FIRST_TIMESTAMP_MS = 1_700_000_000_000
 
@@ -128,14 +127,17 @@ class BucketCase(ServerCase):
 
     def list_offset(self, number: int, topic: str, timestamp: int, timeout_ms: int = 0) -> int:
         """Asks with ListOffsets version 10.  Returns an offset, or a negated error code."""
-        name = text(topic)[2:]
-        body = (b"\0" + struct.pack(">ibbb", -1, 0, 2, len(name) + 1) + name + b"\2" +
-                struct.pack(">iiq", 0, -1, timestamp) + b"\0\0" + struct.pack(">ib", timeout_ms, 0))
         with self.leader_of(number, topic) as client:
-            response = client.ask(LIST_OFFSETS, 10, body) or b""
-        _, error, _, offset = struct.unpack_from(
-            ">ihqq", response, response.index(name) + len(name) + 1)
-        return int(-error if error else offset)
+            response = client.ask("ListOffsets", 10, **list_offsets(topic, timestamp),
+                                  TimeoutMs=timeout_ms)
+        return -error_code(response) or int(only(response, "Offset"))
+
+    def fetch_error(self, client: Wire, topic: str, offset: int, epoch: int) -> int:
+        """Fetches as a consumer that knows this leader epoch, and returns the error code."""
+        position = dict(CurrentLeaderEpoch=epoch, FetchOffset=offset, PartitionMaxBytes=1)
+        response = client.ask("Fetch", 9, MaxBytes=1,
+                              Topics=[dict(Topic=topic, Partitions=[position])])
+        return error_code(response["Responses"][0])
 
     def await_offload(self, number: int, topic: str, offset: int) -> None:
         until(lambda: f"offset {offset} to leave the disks: {self.status(number)}",

@@ -13,11 +13,10 @@ from bucket_case import TIERED, BucketCase
 from buckets import MINIO, DirectoryBucket
 from lib.certificates import Authority
 from lib.committed import committed_offset
-from lib.kafka_wire import FETCH, text
+from lib.partition_requests import epoch_end
 from lib.waiting import PATIENCE_S, until
 
 FOR_EVER = {"retention.ms": "-1"}
-OFFSET_FOR_LEADER_EPOCH = 23
 FENCED_LEADER_EPOCH = 74
 NO_SCRUB = "--object-store-scrub-bytes-per-second=0"
 
@@ -76,12 +75,8 @@ class Checkpoints(BucketCase):
         self.cli(1, "topics", "restore", "t")
         self.fill(1, "t", range(5, 12))
         with self.leader_of(1, "t") as client:
-            fetched = client.ask(FETCH, 9, struct.pack(">iiiibiii", -1, 0, 0, 1, 0, 0, -1, 1) +
-                                 text("t") + struct.pack(">iiiqqii", 1, 0, epoch, 9, -1, 1, 0))
-            validated = client.ask(OFFSET_FOR_LEADER_EPOCH, 2, struct.pack(">i", 1) + text("t") +
-                                   struct.pack(">iiii", 1, 0, -1, epoch)) or b""
-        self.assertIn(text("t") + struct.pack(">iih", 1, 0, FENCED_LEADER_EPOCH), fetched)
-        self.assertEqual(struct.unpack(">q", validated[-8:]), (5,))
+            self.assertEqual(self.fetch_error(client, "t", 9, epoch), FENCED_LEADER_EPOCH)
+            self.assertEqual(epoch_end(client, "t", epoch), 5)
 
     def test_verify_names_damage_and_the_next_checkpoint_repairs_it(self) -> None:
         self.broker(1, NO_SCRUB)

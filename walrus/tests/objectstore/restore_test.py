@@ -3,7 +3,6 @@
 
 import itertools
 import os
-import struct
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -15,13 +14,12 @@ from confluent_kafka import Producer, TopicPartition  # type: ignore
 from bucket_case import EARLIEST_LOCAL, LATEST, TIERED, BucketCase
 from buckets import KEYS, MinioBucket, exit_without_minio
 from lib.committed import committed_offset, consumer_of, read
-from lib.kafka_wire import FETCH, text
 from lib.one_and_three import SMALL
+from lib.partition_requests import epoch_end
 from lib.waiting import PATIENCE_S, until, while_progressing
 from lib.walrusd_process import ANY_PORTS, run_walrusd
 
 ACCOUNTS = ("checking", "savings", "brokerage")
-OFFSET_FOR_LEADER_EPOCH = 23
 FENCED_LEADER_EPOCH = 74
 ENOUGH_TO_OFFLOAD = 1000  # So many offsets of an account fill more than four segments.
 RESTORE = "--restore-from-object-store"
@@ -118,12 +116,8 @@ class Restore(BucketCase):
         self.assert_holds(7, "t", range(450))
         self.fill(7, "t", range(450, 460))
         with self.leader_of(7, "t") as client:  # An old consumer validates its position.
-            response = client.ask(OFFSET_FOR_LEADER_EPOCH, 2, struct.pack(">i", 1) + text("t") +
-                                  struct.pack(">iiii", 1, 0, -1, 1)) or b""
-            old_fetch = client.ask(FETCH, 9, struct.pack(">iiiibiii", -1, 0, 0, 1, 0, 0, -1, 1) +
-                                   text("t") + struct.pack(">iiiqqii", 1, 0, 1, 455, -1, 1, 0))
-        self.assertEqual(struct.unpack(">q", response[-8:]), (450,))
-        self.assertIn(text("t") + struct.pack(">iih", 1, 0, FENCED_LEADER_EPOCH), old_fetch)
+            self.assertEqual(epoch_end(client, "t", 1), 450)
+            self.assertEqual(self.fetch_error(client, "t", 455, 1), FENCED_LEADER_EPOCH)
         self.checkpoint(7)
         self.destroy(7)
         self.broker(8, RESTORE, first=8)

@@ -3,22 +3,21 @@
 
 import contextlib
 import os
-import struct
 import subprocess
 import threading
 import unittest
 import urllib.error
 import urllib.request
 
-from lib.changing_source import OFFSET_COMMIT, commit, committed
-from lib.kafka_wire import METADATA, PRODUCE, Wire
+from lib.changing_source import commit, committed
+from lib.kafka_wire import KAFKA, Wire
 from lib.one_and_three import SMALL
 from lib.partition_requests import LATEST, alter_configs, describe_configs, list_offset
 from lib.relays import KafkaRelay, Relay
 from lib.server_case import ServerCase
 from lib.waiting import PATIENCE_S, until
 
-LIST_GROUPS, DELETE_ACLS, TIMED_OUT = 16, 31, 7
+TIMED_OUT = 7
 ACL = ("allow", "revoked", "read", "topic:t")
 
 
@@ -78,7 +77,7 @@ class ConcurrentCopies(ServerCase):
 
     def stale_bootstrap(self):
         relay = self.enterContext(KafkaRelay(self.source.port("kafka")))
-        relay.frozen.add(METADATA)
+        relay.frozen.add("Metadata")
         return relay.address
 
     def test_a_backup_has_a_topic_that_its_bootstrap_broker_does_not_know(self):
@@ -95,7 +94,7 @@ class ConcurrentCopies(ServerCase):
 
     def test_an_overtaken_restore_keeps_later_commits_and_revocations(self):
         self.cli(self.source, "backup", self.backups)
-        with self.paused(PRODUCE, "restore", self.backups):
+        with self.paused("Produce", "restore", self.backups):
             self.cli(self.target, "restore", self.backups)
             commit(self.new, "g", "t", 6)
             self.cli(self.target, "acls", "remove", *ACL)
@@ -105,7 +104,7 @@ class ConcurrentCopies(ServerCase):
 
     def test_an_overtaken_restore_keeps_a_later_retention(self):
         self.cli(self.source, "backup", self.backups)
-        with self.paused(OFFSET_COMMIT, "restore", self.backups):
+        with self.paused("OffsetCommit", "restore", self.backups):
             self.cli(self.target, "restore", self.backups)
             self.assertEqual(alter_configs(self.new, "t", {"retention.ms": "9000000000"}), 0)
         self.assertEqual(describe_configs(self.new, "t")["retention.ms"][0], "9000000000")
@@ -136,13 +135,14 @@ class ConcurrentCopies(ServerCase):
             self.assertEqual(client.ask("GET t"), "OK 5")
 
     def test_a_migration_that_a_cut_over_has_overtaken_rewinds_no_group(self):
-        with self.paused(LIST_GROUPS, *self.migrate, "--verify"):
+        with self.paused("ListGroups", *self.migrate, "--verify"):
             self.cli(self.target, *self.migrate, "--cut-over")
             commit(self.new, "g", "t", 6)
         self.assertEqual(committed(self.new, "g", "t"), 6)
 
     def test_a_migration_repeats_a_revocation_that_timed_out(self):
-        self.relay.once[DELETE_ACLS] = lambda: struct.pack(">iihhi", 0, 1, TIMED_OUT, -1, 0)
+        response = dict(FilterResults=[dict(ErrorCode=TIMED_OUT, ErrorMessage=None)])
+        self.relay.once["DeleteAcls"] = lambda: KAFKA.encode("DeleteAclsResponse", 1, response)
         self.begin(self.target, *self.migrate)
         until("the ACL", lambda: "revoked" in self.cli(self.target, "acls", "list"))
         self.cli(self.source, "acls", "remove", *ACL)

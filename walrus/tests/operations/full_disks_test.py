@@ -13,7 +13,6 @@ import errno
 import json
 import os
 import re
-import struct
 import subprocess
 import tempfile
 import time
@@ -23,8 +22,9 @@ from pathlib import Path
 from confluent_kafka import Consumer, Producer, TopicPartition
 
 from lib.cluster import Cluster
-from lib.kafka_wire import Wire, batch, text
-from lib.partition_requests import ask, delete_records, fetch_batches
+from lib.kafka_codec import values_of
+from lib.kafka_wire import KAFKA, Wire, batch
+from lib.partition_requests import delete_records, fetch_batches, offset_commit
 from lib.waiting import PATIENCE_S, until
 from lib.walrusd_process import Walrusd
 
@@ -36,7 +36,6 @@ FILE_BYTES = int(os.environ.get("WALRUS_FULL_DISK_FILE_MIB", "4")) << 20
 DISK_BYTES = 14 * FILE_BYTES
 FLAGS = (f"--wal-file-bytes={FILE_BYTES}", "--ring-size-bytes=4MiB",
          "--retention-check-interval-ms=500", *os.environ.get("WALRUS_FULL_DISK_FLAGS", "").split())
-OFFSET_COMMIT = 8
 KAFKA_STORAGE_ERROR = 56
 LARGE, SMALL = batch(bytes(100_000)), batch(b"small")
 
@@ -141,7 +140,7 @@ class FullDisks(unittest.TestCase):
     def expect_records(self, topics: list[str]) -> None:
         def has_read(topic: str, missing: set[int]) -> bool:
             # Fetch fails for a moment while the leader changes.
-            with self.leader(topic) as client, contextlib.suppress(AssertionError):
+            with self.leader(topic) as client, contextlib.suppress(AssertionError, ConnectionError):
                 while missing and (batches := fetch_batches(client, topic, min(missing))):
                     if batches[0].last != min(missing):
                         break
@@ -248,13 +247,13 @@ class FullDisks(unittest.TestCase):
         self.fill(kept + deleted)
         take_last_byte(self.disks[0])
         partitions = 16
-        request = (text("group") + struct.pack(">i", -1) + text("") + struct.pack(">qi", -1, 1) +
-                   text("wide") + struct.pack(">i", partitions) +
-                   b"".join(struct.pack(">iq", n, 0) + text(4000 * "m") for n in range(partitions)))
+        commit = offset_commit("group", "wide", 0, partitions=range(partitions),
+                               CommittedMetadata=4000 * "m")
         with Wire(self.servers[0].kafka) as client:
             self.assertEqual(client.create_topic("wide", partitions), (0, None))
-            for _ in range(5 * FILE_BYTES // len(request)):
-                self.assertEqual(ask(client, OFFSET_COMMIT, 2, request)[-2:], bytes(2))
+            for _ in range(5 * FILE_BYTES // len(KAFKA.encode("OffsetCommitRequest", 2, commit))):
+                response = client.ask("OffsetCommit", 2, **commit)
+                self.assertEqual(set(values_of(response, "ErrorCode")), {0})
         self.cli("topics", "delete", "--yes", deleted[0])
         self.expect_writes(kept, "deleting a topic without free space")
         self.expect_records(kept)

@@ -6,45 +6,38 @@ import hashlib
 import hmac
 import json
 import os
-import struct
 import subprocess
 import unittest
 from collections.abc import Iterable
 
-from lib.kafka_wire import CREATE_TOPICS, METADATA, PRODUCE, Wire, batch, metadata, produce, text
+from lib.kafka_codec import values_of
+from lib.kafka_wire import Wire, batch, create_topics, metadata, produce
 from lib.one_and_three import TOLERATE_PAUSES
+from lib.partition_requests import acl
 from lib.server_case import ClusterCase
 from lib.waiting import PATIENCE_S, until
 from lib.walrusd_process import Walrusd
 
-SASL_HANDSHAKE, CREATE_ACLS, SASL_AUTHENTICATE, ALTER_USERS = 17, 30, 36, 51
+TOPIC, READ, ALLOW = 2, 3, 3
 UNKNOWN_TOPIC, TIMED_OUT, TOPIC_DENIED, QUOTA_EXCEEDED = 3, 7, 29, 89
 TOKEN, SALT = "a-token-for-the-admin-listener", b"sixteen bytes..."
 SALTED = hashlib.pbkdf2_hmac("sha256", b"secret", SALT, 4096)
 
 
-def compact(data: bytes) -> bytes:
-    return bytes([len(data) + 1]) + data
-
-
-def throttle_ms(response: bytes, position: int = 0) -> int:
-    return struct.unpack_from(">i", response, position)[0]
-
-
 def log_in(client: Wire, user: str) -> bool:
     """Authenticates with SCRAM-SHA-256."""
-    def step(message: str) -> bytes:
-        return client.ask(SASL_AUTHENTICATE, 0, struct.pack(">i", len(message)) + message.encode())
+    def step(message: str) -> dict:
+        return client.ask("SaslAuthenticate", 0, AuthBytes=message)
 
-    client.ask(SASL_HANDSHAKE, 1, text("SCRAM-SHA-256"))
+    client.ask("SaslHandshake", 1, Mechanism="SCRAM-SHA-256")
     first = f"n={user},r=nonce"
-    challenge = step("n,," + first)[8:].decode()
+    challenge = step("n,," + first)["AuthBytes"].decode()
     last = "c=biws," + challenge.split(",")[0]
     key = hmac.digest(SALTED, b"Client Key", "sha256")
     signature = hmac.digest(hashlib.sha256(key).digest(), f"{first},{challenge},{last}".encode(),
                             "sha256")
     proof = base64.b64encode(bytes(a ^ b for a, b in zip(key, signature)))
-    return step(f"{last},p={proof.decode()}")[:2] == b"\0\0"
+    return step(f"{last},p={proof.decode()}")["ErrorCode"] == 0
 
 
 def topic_of(number: int) -> str:
@@ -69,26 +62,24 @@ class Tenants(ClusterCase):
         command = [os.environ["WALRUS_CLI"], f"--timeout={PATIENCE_S}s", *words.split()]
         return subprocess.check_output(command, env=environment, text=True, timeout=5 * PATIENCE_S)
 
-    def change(self, broker: int, api: int, body: bytes, error_at: int) -> None:
+    def change(self, broker: int, api: str, **fields: object) -> None:
         with Wire(self.nodes[broker].kafka) as operator:
             def attempt() -> bool:
-                response = operator.ask(api, 0, body)
-                error = struct.unpack_from(">h", response, error_at)[0]
-                self.assertIn(error, (0, TIMED_OUT), response[:300])
+                response = operator.ask(api, 0, **fields)
+                error = next(values_of(response, "ErrorCode"))
+                self.assertIn(error, (0, TIMED_OUT), response["Results"][0])
                 return error == 0
-            until(f"request {api}", attempt)
+            until(api, attempt)
 
     def add_users(self, numbers: Iterable[int]) -> None:
-        names = sorted(f"user-{number}".encode() for number in numbers)
-        credential = struct.pack(">bi", 1, 4096) + compact(SALT) + compact(SALTED) + b"\0"
-        body = bytes([0, 1, len(names) + 1]) + b"".join(compact(n) + credential for n in names)
-        self.change(2, ALTER_USERS, body + b"\0", 7 + len(names[0]))
+        self.change(2, "AlterUserScramCredentials", Upsertions=[
+            dict(Name=name, Mechanism=1, Iterations=4096, Salt=SALT, SaltedPassword=SALTED)
+            for name in sorted(f"user-{number}" for number in numbers)])
 
     def add_acls(self, numbers: range) -> None:
-        acls = (b"\2" + text(topic_of(number)) + text(f"User:user-{number % self.USERS}") +
-                text("*") + b"\3\3" for number in numbers)
-        self.change(numbers[0] % 3 + 1, CREATE_ACLS,
-                    struct.pack(">i", len(numbers)) + b"".join(acls), 8)
+        self.change(numbers[0] % 3 + 1, "CreateAcls", Creations=[
+            acl(TOPIC, topic_of(number), READ, ALLOW, f"User:user-{number % self.USERS}")
+            for number in numbers])
 
     def connect(self, address: str, user: int) -> Wire:
         def attempt() -> Wire | None:
@@ -161,19 +152,19 @@ class Tenants(ClusterCase):
         for number, node in self.nodes.items():
             self.connect(node.kafka, 2)
             for turn, user in enumerate((0, 2, 0)):
-                topic = compact(f"t{number}{turn}".encode()) + struct.pack(">ih", 1, 1) + b"\1\1\0"
-                response = self.connect(node.kafka, user).ask(
-                    CREATE_TOPICS, 6, b"\0\2" + topic + struct.pack(">i", 30_000) + b"\0\0")
-                self.assertEqual(response[11] == QUOTA_EXCEEDED, turn > 0, response)
-                self.assertEqual(throttle_ms(response, 1) > 0, turn > 0)
+                topic = create_topics([f"t{number}{turn}"], ReplicationFactor=1)
+                response = self.connect(node.kafka, user).ask("CreateTopics", 6, **topic)
+                self.assertEqual(response["Topics"][0]["ErrorCode"] == QUOTA_EXCEEDED, turn > 0,
+                                 response)
+                self.assertEqual(response["ThrottleTimeMs"] > 0, turn > 0)
                 # The two users share the quota of the client id, so their debts add up.
                 records = produce("missing", batch(b"x" * 10_000))
-                response = self.connect(node.kafka, user).ask(PRODUCE, 7, records)
-                self.assertGreater(throttle_ms(response, -4), turn * 10_000_000 + 5_000_000)
+                response = self.connect(node.kafka, user).ask("Produce", 7, **records)
+                self.assertGreater(response["ThrottleTimeMs"], turn * 10_000_000 + 5_000_000)
             client = self.connect(node.kafka, 1)
-            self.assertEqual(throttle_ms(client.ask(PRODUCE, 7, records), -4), 0)
+            self.assertEqual(client.ask("Produce", 7, **records)["ThrottleTimeMs"], 0)
             until("throttling for the time of requests",
-                  lambda: throttle_ms(client.ask(METADATA, 4, metadata("missing", False))))
+                  lambda: client.ask("Metadata", 4, **metadata("missing", False))["ThrottleTimeMs"])
         self.cli("quotas delete --client-id wire")
         self.assertNotIn("wire", self.cli("quotas list"))
 

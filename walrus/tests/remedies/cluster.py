@@ -180,7 +180,6 @@ class Cluster(cluster.Cluster):
 def eventually(what, condition):
     """Like until(), but retries as a client would when a broker closes the connection."""
     def attempt():
-        # Wire's parsers raise TypeError when there is no response.
-        with contextlib.suppress(OSError, TypeError):
+        with contextlib.suppress(OSError):
             return condition()
     return until(what, attempt, interval_s=0.05)

@@ -2,18 +2,16 @@
 
 import contextlib
 import resource
-import struct
 import subprocess
 
 from cluster import eventually
 from lib import share_client
 from lib.client_crowd import Crowd, fetch_all
 from lib.group_member import MEMBER_ID_REQUIRED, Member
-from lib.kafka_wire import API_VERSIONS, Wire, text
+from lib.kafka_wire import Wire
 from lib.waiting import until
 from remedy_case import KAFKA_STORAGE_ERROR, RemedyCase, main, records
 
-INIT_PRODUCER_ID = 22
 COORDINATOR_NOT_AVAILABLE, INVALID_TRANSACTION_TIMEOUT, GROUP_MAX_SIZE_REACHED = 15, 50, 81
 
 
@@ -156,8 +154,8 @@ class Capacity(RemedyCase):
     def init_transactions(self, transactional_id, timeout_ms=1000, error=0):
         def attempt():
             with Wire(self.cluster.controller().kafka) as client:
-                body = text(transactional_id) + struct.pack(">i", timeout_ms)
-                return client.ask(INIT_PRODUCER_ID, 0, body)[4:6] == struct.pack(">h", error)
+                return client.ask("InitProducerId", 0, TransactionalId=transactional_id,
+                                  TransactionTimeoutMs=timeout_ms)["ErrorCode"] == error
         eventually(f"the error code {error}", attempt)
 
     def test_the_transaction_settings_end_the_error_and_the_alert(self):
@@ -185,7 +183,7 @@ def connections(broker, count):
     with contextlib.ExitStack() as stack:
         for _ in range(count):
             with contextlib.suppress(ConnectionError):
-                served += bool(stack.enter_context(Wire(broker.kafka)).ask(API_VERSIONS, 0, b""))
+                served += bool(stack.enter_context(Wire(broker.kafka)).ask("ApiVersions", 0))
         yield served
 
 

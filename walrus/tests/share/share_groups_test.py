@@ -7,24 +7,13 @@ import struct
 from confluent_kafka import Producer, TopicPartition
 
 from lib.committed import consumer_of
-from lib.kafka_wire import Wire, text
+from lib.kafka_codec import frame
+from lib.kafka_wire import KAFKA, Wire
 from lib.one_and_three import on_one_and_three, run_tests
 from lib.partition_requests import EARLIEST, LATEST, delete_records, list_offset
-from lib.share_client import (
-    ACCEPT,
-    INVALID_RECORD_STATE,
-    NON_EMPTY_GROUP,
-    REJECT,
-    RELEASE,
-    RENEW,
-    SHARE_ACKNOWLEDGE,
-    SHARE_FETCH,
-    Group,
-    Member,
-)
+from lib.share_client import (ACCEPT, INVALID_RECORD_STATE, NON_EMPTY_GROUP, REJECT, RELEASE, RENEW,
+                              Group, Member)
 from lib.waiting import PATIENCE_S
-
-CREATE_PARTITIONS = 37
 
 
 @on_one_and_three
@@ -77,8 +66,8 @@ class ShareGroups:
         first = self.join(group)
         self.until("the start offset", lambda: not first.fetch() and group.progress() == (1, 0))
         with Wire(self.servers[0].kafka) as client:
-            client.ask(CREATE_PARTITIONS, 0, struct.pack(">i", 1) + text(topic) +
-                       struct.pack(">iii?", 3, -1, 30_000, False))
+            client.ask("CreatePartitions", 0, TimeoutMs=30_000,
+                       Topics=[dict(Name=topic, Count=3, Assignments=None)])
         append(2)
         self.assertEqual(self.join(group, 2).acquire(1), {0: 1})
         second = self.join(group, 1)
@@ -213,14 +202,17 @@ class ShareGroups:
         for _ in range(int(os.environ.get("WALRUS_MUTATIONS", "300"))):
             held = self.until("a session", lambda: [member.fetch(2)] if member.wire else
                               member.fetch(2) and None)[0] or {0: 1}
-            api = chance.choice((SHARE_FETCH, SHARE_ACKNOWLEDGE))
-            body = (member.fetch_body(1, 0) if api == SHARE_FETCH else
-                    member.acknowledge_body(chance.randrange(6), held))
+            api = chance.choice(("ShareFetch", "ShareAcknowledge"))
+            fields = (member.fetch_request(1, 0) if api == "ShareFetch" else
+                      member.acknowledge_request(chance.randrange(6), held))
+            body = KAFKA.encode(api + "Request", 2, fields)[:-1]  # Without the tagged fields.
             # The mutation spares the ids, and the time for which a fetch waits.
-            spared = len(group.id) + len(member.id) + (10 if api == SHARE_FETCH else 2)
+            spared = len(group.id) + len(member.id) + (10 if api == "ShareFetch" else 2)
             at = chance.randrange(spared, len(body))
             patch = chance.choice((chance.randbytes(1), chance.choice(extremes)))
-            member.wire.ask(api, 2, b"\0" + body[:at] + patch + body[at + len(patch):] + b"\0")
+            mutated = b"\0" + body[:at] + patch + body[at + len(patch):] + b"\0"
+            member.wire.send(frame(KAFKA.schemas[api + "Request"]["apiKey"], 2, mutated))
+            member.wire.receive()
             member.disconnect()
         self.assertEqual(len(self.join(Group(self.servers, group.topic)).acquire(500)), 500)
 

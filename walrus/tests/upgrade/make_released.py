@@ -20,14 +20,14 @@ from pathlib import Path
 from confluent_kafka import Producer
 
 from lib.cluster import Cluster
-from lib.group_member import FIND_COORDINATOR, OFFSET_COMMIT, Member, optional
-from lib.kafka_wire import Answer, Wire, text
+from lib.group_member import Member
+from lib.kafka_wire import Wire, error_code
 from lib.one_and_three import Served
+from lib.partition_requests import delete_before, offset_commit
 from lib.record_digest import RecordDigest
 from lib.text_client import ask_text
 from lib.walrusd_process import Walrusd
 
-DELETE_RECORDS = 21
 START_MS = 1_700_000_000_000
 KEPT = {"retention_ms": "-1"}
 SETTINGS = ["--log-file-bytes=1048576", "--ring-size-bytes=1048576"]
@@ -86,31 +86,21 @@ class Maker(Served):
         self.assertEqual(producer.flush(60), 0)
 
     def delete_before(self, topic: str, offset: int) -> None:
-        body = (struct.pack(">i", 1) + text(topic) + struct.pack(">iiq", 1, 0, offset) +
-                struct.pack(">i", 30_000))
         with self.wire(topic) as client:
-            answer = client.ask(DELETE_RECORDS, 0, body)
-        self.assertEqual(struct.unpack(">qh", answer[-10:]), (offset, 0))
+            self.assertEqual(delete_before(client, topic, offset), (offset, 0))
         self.starts[topic] = offset
 
     def coordinator(self, group: str) -> str:
-        def found() -> str | None:
-            with Wire(self.servers[0].kafka) as client:
-                answer = Answer(client.ask(FIND_COORDINATOR, 0, text(group)))
-            if answer.take("h"):
-                return None
-            answer.take("i")
-            return f"{answer.text()}:{answer.take('i')}"
-        return self.until("a coordinator", found)
+        with Wire(self.servers[0].kafka) as client:
+            return self.until("a coordinator", lambda: client.coordinator(group))
 
     def commit(self, group: str, topic: str, offset: int, metadata: str, times: int = 1) -> None:
         """With leader epoch 1; many times over one connection."""
-        body = (text(group) + struct.pack(">i", -1) + text("") + optional(None) +
-                struct.pack(">i", 1) + text(topic) + struct.pack(">iiqi", 1, 0, offset, 1) +
-                text(metadata))
+        fields = offset_commit(group, topic, offset, CommittedLeaderEpoch=1,
+                               CommittedMetadata=metadata)
         with Wire(self.coordinator(group)) as client:
             for _ in range(times):
-                self.assertEqual(client.ask(OFFSET_COMMIT, 7, body)[-2:], b"\0\0")
+                self.assertEqual(error_code(client.ask("OffsetCommit", 7, **fields)), 0)
         self.manifest["groups"].setdefault(group, {}).setdefault(topic, {})["0"] = [offset,
                                                                                    metadata]
 

@@ -6,7 +6,6 @@ released_access_test.py --make ARCHIVE creates such an archive with the current 
 
 import json
 import os
-import struct
 import subprocess
 import sys
 import tempfile
@@ -19,7 +18,7 @@ from lib.kafka_wire import Wire
 from lib.waiting import PATIENCE_S, until
 from lib.walrusd_process import extract_data
 from released_version5_test import pack
-from released_version7_test import INIT_PRODUCER_ID
+from released_version7_test import take_producer_id
 from torn_topics_test import broker
 
 ARCHIVES = sorted(Path(__file__).parents[1].glob("released/*/access.txz"))
@@ -71,7 +70,7 @@ def make(archive):
                 add_user(server, user)
                 while not list(Path(scratch).glob("data/**/snapshots/*")):
                     for _ in range(500):
-                        client.ask(INIT_PRODUCER_ID, 0, struct.pack(">hi", -1, 1000))
+                        take_producer_id(client)
             Path(scratch, "manifest.json").write_text(json.dumps(stored(server)))
             cli(server, "backup", f"{scratch}/backup")
             cli(server, "cluster", "checkpoint")

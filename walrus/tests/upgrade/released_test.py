@@ -27,7 +27,8 @@ from typing import Any
 from confluent_kafka import Consumer, KafkaError, KafkaException, Message, TopicPartition
 from confluent_kafka.admin import AdminClient, ConfigResource
 
-from lib.kafka_wire import Answer, Wire, text
+from lib.kafka_codec import values_of
+from lib.kafka_wire import Wire
 from lib.one_and_three import TOLERATE_PAUSES
 from lib.ports import free_port
 from lib.record_digest import RecordDigest, sized
@@ -36,7 +37,6 @@ from lib.waiting import until
 from lib.walrusd_process import PATIENCE_S, Walrusd
 
 ARCHIVES = Path(__file__).resolve().parents[1] / "released"
-OFFSET_FETCH, FIND_COORDINATOR, HEARTBEAT = 9, 10, 12
 NO_ERROR = 0
 
 
@@ -256,40 +256,25 @@ class Released(unittest.TestCase):
         return asked[0].offset
 
     def coordinator(self, group: str) -> Wire:
-        end = time.monotonic() + PATIENCE_S
-        while True:
-            with Wire(self.servers[0].kafka) as client:
-                answer = Answer(client.ask(FIND_COORDINATOR, 0, text(group)))
-            if answer.take("h") == NO_ERROR:
-                answer.take("i")
-                return Wire(f"{answer.text()}:{answer.take('i')}")
-            self.assertLess(time.monotonic(), end, f"group {group}: no coordinator")
-            time.sleep(0.02)
+        with Wire(self.servers[0].kafka) as client:
+            return Wire(until(f"the coordinator of {group}", lambda: client.coordinator(group)))
 
     def group(self, name: str) -> dict[str, dict[str, list]]:
         """Offset and metadata of all it committed, by OffsetFetch version 5."""
         with self.coordinator(name) as client:
-            answer = Answer(client.ask(OFFSET_FETCH, 5, text(name) + struct.pack(">i", -1)))
-        answer.take("i")
-
-        def partition() -> tuple[str, list]:
-            index, offset, _ = answer.take("i"), answer.take("q"), answer.take("i")
-            # librdkafka commits the zero behind its text, too.
-            found = str(index), [offset, answer.text().removesuffix("\0")]
-            self.assertEqual(answer.take("h"), NO_ERROR)
-            return found
-        found = dict(answer.list(lambda: (answer.text(), dict(answer.list(partition)))))
-        self.assertEqual(answer.take("h"), NO_ERROR)
-        return found
+            response = client.ask("OffsetFetch", 5, GroupId=name, Topics=None)
+        self.assertEqual(set(values_of(response, "ErrorCode")), {NO_ERROR})
+        # librdkafka commits the zero behind its text, too.
+        return {topic["Name"]: {
+            str(each["PartitionIndex"]): [each["CommittedOffset"],
+                                          each["Metadata"].removesuffix("\0")]
+            for each in topic["Partitions"]} for topic in response["Topics"]}
 
     def heartbeat(self, group: str, generation: int, member: str, instance: str | None) -> int:
         """The error code of Heartbeat version 3."""
-        body = text(group) + struct.pack(">i", generation) + text(member)
-        body += text(instance) if instance else struct.pack(">h", -1)
         with self.coordinator(group) as client:
-            answer = Answer(client.ask(HEARTBEAT, 3, body))
-        answer.take("i")
-        return answer.take("h")
+            return client.ask("Heartbeat", 3, GroupId=group, GenerationId=generation,
+                              MemberId=member, GroupInstanceId=instance or None)["ErrorCode"]
 
     def send_again(self, topic: str, partition: int, offset: int) -> None:
         """An idempotent producer's batch is known, has its offset, and is not there twice."""

@@ -6,7 +6,6 @@ released_version4_test.py --make ARCHIVE creates such an archive with the curren
 
 import json
 import os
-import struct
 import subprocess
 import sys
 import unittest
@@ -14,7 +13,7 @@ from contextlib import closing
 from pathlib import Path
 
 from lib.group_member import Member
-from lib.kafka_wire import Wire, batch, text
+from lib.kafka_wire import KAFKA, Wire, batch, only
 from lib.one_and_three import SMALL
 from lib.partition_requests import list_offset
 from lib.waiting import until
@@ -22,7 +21,7 @@ from lib.walrusd_process import Walrusd
 
 ARCHIVES = sorted(Path(__file__).parents[1].glob("released/*/version4.txz"))
 START = 5_000_000_000
-EARLIEST, REBALANCE_IN_PROGRESS, CONSUMER_GROUP_HEARTBEAT = -2, 27, 68
+EARLIEST, REBALANCE_IN_PROGRESS = -2, 27
 
 
 def make(archive):
@@ -32,11 +31,12 @@ def make(archive):
         client.create_topic("t", 1, {"walrus.start.offsets": str(START), "retention.ms": "-1"})
         assert client.produce("t", batch(b"kept")) == (0, START)
         member.join()
-        assignment = struct.pack(">hi", 0, 1) + text("t") + struct.pack(">3i", 1, 0, -1)
-        member.sync({member.id: assignment})
-        # The member "new" joins group "g" with the consumer protocol, and subscribes to "t".
-        join = b"\0\2g\4new" + struct.pack(">i2xi", 0, 60_000) + b"\2\2t\0\1\0"
-        assert client.ask(CONSUMER_GROUP_HEARTBEAT, 0, join)[5:7] == b"\0\0"
+        assignment = dict(AssignedPartitions=[dict(Topic="t", Partitions=[0])])
+        encoded = KAFKA.encode("ConsumerProtocolAssignment", 0, assignment)
+        member.sync({member.id: b"\0\0" + encoded})
+        assert client.ask("ConsumerGroupHeartbeat", 0, GroupId="g", MemberId="new",
+                          RebalanceTimeoutMs=60_000, SubscribedTopicNames=["t"],
+                          TopicPartitions=[])["ErrorCode"] == 0
         server.end()
         Path(server.directory, "member.json").write_text(json.dumps([member.id, member.generation]))
         subprocess.run(["tar", "--owner=0", "--group=0", "--sparse", "-cJf", archive, "-C",
@@ -59,7 +59,8 @@ class Released(unittest.TestCase):
             until("the member is known", lambda: member.heartbeat() == REBALANCE_IN_PROGRESS)
             member.join()
             self.assertEqual(member.leader, "")  # The coordinator assigns the partitions.
-            self.assertIn(text("t"), member.sync())
+            assignment = KAFKA.decode("ConsumerProtocolAssignment", 0, member.sync()[2:])
+            self.assertEqual(only(assignment, "Topic"), "t")
 
 
 if __name__ == "__main__":

@@ -7,7 +7,6 @@ With --make-recovered, the archive has a broker that was scrubbed and then recov
 
 import json
 import os
-import struct
 import subprocess
 import sys
 import tempfile
@@ -17,7 +16,8 @@ from contextlib import closing, contextmanager
 from pathlib import Path
 
 from lib.cluster import Cluster
-from lib.kafka_wire import Wire, batch, text
+from lib.kafka_wire import Wire, batch, only
+from lib.partition_requests import resources, topics
 from lib.waiting import until
 from lib.walrusd_process import Walrusd, extract_data
 
@@ -25,8 +25,6 @@ ARCHIVES = sorted(Path(__file__).parents[1].glob("released/*/version5.txz"))
 RECOVERED = sorted(Path(__file__).parents[1].glob("released/*/recovered.txz"))
 PEER_PORTS = {1: 27971, 2: 27972, 3: 27973}  # The brokers look for each other at these ports.
 CONFIGS = {"walrus.replication.factor": "1", "walrus.accept.gaps": "true", "retention.ms": "-1"}
-DESCRIBE_CONFIGS, ALTER_REASSIGNMENTS, LIST_REASSIGNMENTS = 32, 45, 46
-FLEXIBLE_START = b"\0" + struct.pack(">i", 30_000)  # The header's tagged fields, and a timeout.
 
 
 @contextmanager
@@ -40,27 +38,24 @@ def brokers(data: Path, count: int) -> Iterator[list[Walrusd]]:
         yield servers
 
 
-def broker_list(*ids: int) -> bytes:
-    return struct.pack(f">b{len(ids)}i", len(ids) + 1, *ids)
-
-
-def reassign(client: Wire, replicas: bytes) -> None:
-    client.ask(ALTER_REASSIGNMENTS, 0, FLEXIBLE_START + b"\2\2t\2\0\0\0\0" + replicas + b"\0\0\0")
+def reassign(client: Wire, replicas: list[int] | None) -> None:
+    client.ask("AlterPartitionReassignments", 0, TimeoutMs=30_000,
+               Topics=topics("t", Replicas=replicas))
 
 
 def is_moving_from_2_to_3(client: Wire) -> bool:
-    listed = client.ask(LIST_REASSIGNMENTS, 0, FLEXIBLE_START + b"\0\0") or b""
-    return broker_list(3, 2) + broker_list(3) + broker_list(2) in listed
+    listed = client.ask("ListPartitionReassignments", 0, TimeoutMs=30_000)["Topics"]
+    return listed == topics("t", Replicas=[3, 2], AddingReplicas=[3], RemovingReplicas=[2])
 
 
 def make(archive: str) -> None:
     with tempfile.TemporaryDirectory() as scratch:
         with brokers(Path(scratch, "data"), 3) as servers, Wire(servers[1].kafka) as client:
             assert client.create_topic("t", 1, CONFIGS) == (0, None)
-            reassign(client, broker_list(2))
+            reassign(client, [2])
             until("broker 2 leads", lambda: client.produce("t", batch(b"kept"))[0] == 0)
             servers[2].end()
-            reassign(client, broker_list(3))
+            reassign(client, [3])
             assert is_moving_from_2_to_3(client)
         pack(archive, scratch, "data/node_1", "data/node_2")
 
@@ -71,7 +66,7 @@ def make_recovered(archive: str) -> None:
         data = Path(scratch, "data")
         with brokers(data, 3) as servers, Wire(servers[0].kafka) as client:
             assert client.create_topic("t", 1, {"retention.ms": "-1"}) == (0, None)
-            reassign(client, broker_list(1, 2, 3))
+            reassign(client, [1, 2, 3])
             until("broker 1 leads", lambda: client.produce("t", batch(b"kept"))[0] == 0)
             subprocess.run([*cli, "scrub"], env=servers[0].cli_environment(), check=True)
             servers[0].end()
@@ -87,12 +82,12 @@ def pack(archive: str, parent: str, *directories: str) -> None:
 class Released(unittest.TestCase):
     def check(self, client: Wire) -> None:
         until("the reassignment is listed", lambda: is_moving_from_2_to_3(client))
-        reassign(client, b"\0")
+        reassign(client, None)
         self.assertFalse(is_moving_from_2_to_3(client))
         until("broker 2 leads", lambda: b"kept" in client.fetch("t", 0)[1])
-        request = struct.pack(">ib", 1, 2) + text("t") + struct.pack(">i", -1)
-        self.assertIn(text("walrus.leader.rotation") + text("replicas"),
-                      client.ask(DESCRIBE_CONFIGS, 0, request) or b"")
+        response = client.ask("DescribeConfigs", 0, **resources(2, "t", ConfigurationKeys=None))
+        configs = {each["Name"]: each["Value"] for each in only(response, "Configs")}
+        self.assertEqual(configs["walrus.leader.rotation"], "replicas")
 
     def test_a_reassignment_to_a_dead_broker_is_kept_and_can_be_cancelled(self) -> None:
         self.assertTrue(ARCHIVES)

@@ -5,7 +5,6 @@ released_version7_test.py --make ARCHIVE creates such an archive with the curren
 """
 
 import json
-import struct
 import sys
 import tempfile
 import unittest
@@ -20,13 +19,16 @@ from torn_topics_test import RECORDS, broker, cli, count_records, creation, writ
 
 ARCHIVES = sorted(Path(__file__).parents[1].glob("released/*/version7.txz"))
 DEFAULT = "--topic-default=retention.ms=-1"
-INIT_PRODUCER_ID = 22
 EARLIEST = -2
 WIDE = 1500
 
 
 def applied_index(server):
     return json.loads(server.get("/v1/cluster"))["metadata"]["applied_index"]
+
+
+def take_producer_id(client):
+    client.ask("InitProducerId", 0, TransactionalId=None, TransactionTimeoutMs=1000)
 
 
 def make(archive):
@@ -39,7 +41,7 @@ def make(archive):
                 write(server, topic, 0)
             while not list(Path(scratch).glob("data/**/snapshots/*")):
                 for _ in range(500):
-                    client.ask(INIT_PRODUCER_ID, 0, struct.pack(">hi", -1, 1000))
+                    take_producer_id(client)
             assert alter_configs(client, "expired", {"retention.ms": "1"}) == 0
             until("the expiry", lambda: RECORDS in list_offset(client, "expired", EARLIEST))
             assert alter_configs(client, "expired", {"retention.ms": "-1"}) == 0

@@ -4,18 +4,17 @@
 released_version8_test.py --make ARCHIVE creates such an archive with the current programs.
 """
 
-import struct
 import sys
 import tempfile
 import unittest
 from pathlib import Path
 
-from lib.kafka_wire import Wire
-from lib.partition_requests import LIST_OFFSETS
+from lib.kafka_wire import Wire, only
+from lib.partition_requests import list_offsets
 from lib.waiting import until
 from lib.walrusd_process import extract_data
 from released_version5_test import pack
-from released_version7_test import DEFAULT, INIT_PRODUCER_ID
+from released_version7_test import DEFAULT, take_producer_id
 from torn_topics_test import ARCHIVE as TORN, RECORDS, broker, cli, count_records, write
 
 ARCHIVES = sorted(Path(__file__).parents[1].glob("released/*/version8.txz"))
@@ -33,12 +32,8 @@ def restore(server, topic, name, *flags):
 
 def is_local(client, topic):
     """Returns whether the disk has partition 0 from offset 0 on."""
-    name = topic.encode()
-    body = (struct.pack(">bibbb", 0, -1, 0, 2, len(name) + 1) + name +
-            struct.pack(">biiq", 2, 0, -1, EARLIEST_LOCAL) + bytes(3))
-    _, error, _, offset = struct.unpack_from(
-        ">xihqq", client.ask(LIST_OFFSETS, 8, body).partition(name)[2])
-    return (error, offset) == (0, 0)
+    response = client.ask("ListOffsets", 8, **list_offsets(topic, EARLIEST_LOCAL))
+    return only(response, "ErrorCode", "Offset") == (0, 0)
 
 
 def make(archive):
@@ -57,7 +52,7 @@ def make(archive):
                 until("the return to the disk", lambda: is_local(client, f"local-{stage}"))
                 while not list(Path(scratch).glob("data/**/snapshots/*")):
                     for _ in range(500):
-                        client.ask(INIT_PRODUCER_ID, 0, struct.pack(">hi", -1, 1000))
+                        take_producer_id(client)
             cli(server, "cluster", "checkpoint").check_returncode()
             server.kill()
         pack(archive, scratch, "data", "bucket")

@@ -5,7 +5,6 @@ released_version9_test.py --make ARCHIVE creates such an archive with the curren
 """
 
 import json
-import struct
 import sys
 import tempfile
 import unittest
@@ -18,7 +17,7 @@ from lib.partition_requests import list_offset
 from lib.waiting import until
 from lib.walrusd_process import Walrusd, extract_data
 from released_version5_test import pack
-from released_version7_test import DEFAULT, EARLIEST, INIT_PRODUCER_ID
+from released_version7_test import DEFAULT, EARLIEST, take_producer_id
 from released_version8_test import CONFIGS, STAGES, is_local, restore
 from torn_topics_test import RECORDS, broker, cli, count_records, write
 
@@ -71,7 +70,7 @@ def make(archive: str) -> None:
                 until("incomplete replicas", lambda at=expected: count_incomplete(server) == at)
                 while not list(scratch.glob("data/**/snapshots/*")):
                     for _ in range(500):
-                        client.ask(INIT_PRODUCER_ID, 0, struct.pack(">hi", -1, 1000))
+                        take_producer_id(client)
         pack(archive, directory, "data", "second", "bucket")
 
 

@@ -110,7 +110,7 @@ class Clients:
             try:
                 with Wire(self.servers[number % 3].kafka) as client:
                     return request(client)
-            except (OSError, AssertionError, TypeError):
+            except (OSError, AssertionError):
                 return None
 
         def alter(client):

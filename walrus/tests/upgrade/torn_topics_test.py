@@ -9,7 +9,6 @@ import os
 import re
 import shlex
 import signal
-import struct
 import subprocess
 import sys
 import tempfile
@@ -20,7 +19,7 @@ from pathlib import Path
 from confluent_kafka import KafkaError, Producer, TopicPartition  # type: ignore
 
 from lib.committed import consumer_of
-from lib.kafka_wire import CREATE_TOPICS, Wire, request, text
+from lib.kafka_wire import Wire, create_topics, request
 from lib.one_and_three import TOLERATE_PAUSES
 from lib.partition_requests import describe_configs
 from lib.ports import free_port
@@ -29,7 +28,6 @@ from lib.walrusd_process import Walrusd, extract_data
 from released_version5_test import pack
 
 ARCHIVE = Path(__file__).parents[1] / "released" / "3a9baba" / "torn.txz"
-DELETE_TOPICS = 20
 WIDE = 600
 RECORDS = 6
 
@@ -47,10 +45,8 @@ def cli(server, *words):
 
 
 def creation(topic, partitions, retention_ms):
-    configs = text("retention.ms") + text(retention_ms) + text("walrus.segment.records") + text("2")
-    return request(CREATE_TOPICS, 2, struct.pack(">i", 1) + text(topic) +
-                   struct.pack(">ihii", partitions, -1, 0, 2) + configs +
-                   struct.pack(">i?", 30_000, False))
+    configs = {"retention.ms": retention_ms, "walrus.segment.records": "2"}
+    return request("CreateTopics", 2, **create_topics([topic], partitions, configs))
 
 
 def write(server, topic, partition):
@@ -89,7 +85,7 @@ def make(archive):
             cli(server, "cluster", "checkpoint").check_returncode()
             assert first.create_topic("half", WIDE, {"retention.ms": "-1"}) == (0, None)
             write(server, "half", WIDE - 1)
-            for frame in (request(DELETE_TOPICS, 1, struct.pack(">i", 1) + text("half") + bytes(4)),
+            for frame in (request("DeleteTopics", 1, TopicNames=["half"], TimeoutMs=0),
                           creation("unfinished", 10_000, "-1")):
                 def applied():
                     return json.loads(server.get("/v1/cluster"))["metadata"]["applied_index"]

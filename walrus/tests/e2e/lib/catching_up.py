@@ -2,13 +2,12 @@
 
 from collections.abc import Iterable
 
-from lib.kafka_wire import Wire
-from lib.partition_requests import LATEST, ask, list_offset
+from lib.kafka_wire import Wire, error_code
+from lib.partition_requests import LATEST, list_offset
 from lib.waiting import until
 from lib.walrusd_process import Walrusd
 
-DESCRIBE_CLIENT_QUOTAS = 48
-REQUEST_TIMED_OUT = b"\0\7"
+REQUEST_TIMED_OUT = 7
 # kcat reads from offset 0 with these flags.  Unlike with `-o beginning`, kcat first requests the
 # latest offset, which has the effect of await_readable().
 KCAT_FROM_START = ("-o", "-1000000000")
@@ -38,5 +37,5 @@ def await_current_metadata(servers: Iterable[Walrusd]) -> None:
     """
     for server in servers:
         with Wire(server.kafka) as client:
-            until(f"current metadata at {server.kafka}", lambda: ask(
-                client, DESCRIBE_CLIENT_QUOTAS, 0, bytes(5))[4:6] != REQUEST_TIMED_OUT)
+            until(f"current metadata at {server.kafka}", lambda:
+                  error_code(client.ask("DescribeClientQuotas", 0)) != REQUEST_TIMED_OUT)

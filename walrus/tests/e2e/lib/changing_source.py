@@ -1,7 +1,6 @@
 """Changes a Kafka or Walrus broker at random while `walrus-cli migrate` copies it."""
 
 import random
-import struct
 import subprocess
 import tempfile
 from collections.abc import Callable
@@ -11,35 +10,32 @@ from typing import Any
 from confluent_kafka import Producer  # type: ignore[import]
 from confluent_kafka.admin import AdminClient, NewPartitions, NewTopic  # type: ignore[import]
 
-from lib.kafka_wire import Wire, text
-from lib.partition_requests import (EARLIEST, LATEST, alter_configs, ask, delete_records,
-                                    describe_configs, list_offset, partition_zero)
+from lib.kafka_wire import Wire, error_code, only
+from lib.partition_requests import (EARLIEST, LATEST, alter_configs, delete_records,
+                                    describe_configs, list_offset, offset_commit, offset_fetch)
 from lib.waiting import PATIENCE_S, until
 
-OFFSET_COMMIT, OFFSET_FETCH, FIND_COORDINATOR, DELETE_TOPICS, DELETE_GROUPS = 8, 9, 10, 20, 42
 GROUPS = ("billing", "search")
 
 
 def commit(client: Wire, group: str, topic: str, offset: int, retention_ms: int = -1) -> None:
     """Commits an offset for partition 0 in a cluster of one broker."""
-    ask(client, FIND_COORDINATOR, 0, text(group))  # Makes Kafka create its offsets topic.
-    body = (text(group) + struct.pack(">i", -1) + text("") + struct.pack(">q", retention_ms) +
-            partition_zero(topic, struct.pack(">q", offset) + text("")))
-    until("the commit", lambda: ask(client, OFFSET_COMMIT, 2, body)[-2:] == b"\0\0")
+    client.coordinator(group)  # Makes Kafka create its offsets topic.
+    fields = dict(offset_commit(group, topic, offset), RetentionTimeMs=retention_ms)
+    until("the commit", lambda: error_code(client.ask("OffsetCommit", 2, **fields)) == 0)
 
 
 def committed(client: Wire, group: str, topic: str) -> int:
     """Returns the group's offset for partition 0, or -1."""
-    response = ask(client, OFFSET_FETCH, 1, text(group) + partition_zero(topic, b""))
-    return int(struct.unpack_from(">q", response, 12 + len(text(topic)))[0])
+    return int(only(client.ask("OffsetFetch", 1, **offset_fetch(group, topic)), "CommittedOffset"))
 
 
 def delete_group(client: Wire, group: str) -> None:
-    ask(client, DELETE_GROUPS, 0, struct.pack(">i", 1) + text(group))
+    client.ask("DeleteGroups", 0, GroupsNames=[group])
 
 
 def delete_topic(client: Wire, topic: str) -> None:
-    ask(client, DELETE_TOPICS, 1, struct.pack(">i", 1) + text(topic) + struct.pack(">i", 30_000))
+    client.delete_topic(topic)
     until("the deletion", lambda: client.leader(topic) is None)
 
 

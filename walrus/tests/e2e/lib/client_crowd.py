@@ -6,35 +6,27 @@ import struct
 import time
 from collections.abc import Callable
 
-from lib.kafka_wire import FETCH, PATIENCE_S, Answer, request, text
+from lib.kafka_codec import values_of
+from lib.kafka_wire import KAFKA, error_code, fetch, request
+from lib.waiting import PATIENCE_S
 
 
-def fetch_all(topic: str, partitions: int, offset: int = 0,
-              partition_bytes: int = 1 << 20) -> bytes:
+def fetch_all(topic: str, partitions: int) -> bytes:
     """Returns a Fetch request, version 4, with the default sizes of Kafka's consumers."""
-    parts = b"".join(struct.pack(">iqi", index, offset, partition_bytes)
-                     for index in range(partitions))
-    return request(FETCH, 4, struct.pack(">iiiibi", -1, 500, 1, 50 << 20, 0, 1) + text(topic) +
-                   struct.pack(">i", partitions) + parts)
+    return request("Fetch", 4, **fetch(topic, 0, partitions=range(partitions), MaxWaitMs=500))
 
 
-def fetched_bytes(response: bytes) -> int:
+def fetched_bytes(encoded: bytes) -> int:
     """Returns the bytes of records in a response to fetch_all().  Fails on any error code."""
-    answer, total = Answer(response), 0
-    answer.take("i"), answer.take("i"), answer.text()
-    for _ in range(answer.take("i")):
-        _, error, _, _, _, size = struct.unpack_from(">ihqqii", response, answer.at)
-        assert error == 0, f"a fetch failed with error {error}"
-        answer.at += 30 + size
-        total += size
-    return total
+    response = KAFKA.response("Fetch", 4, encoded)
+    errors = set(values_of(response, "ErrorCode")) - {0}
+    assert not errors, f"a fetch failed with the errors {errors}"
+    return sum(map(len, values_of(response, "Records")))
 
 
-def produce_error(response: bytes) -> int:
+def produce_error(encoded: bytes) -> int:
     """Returns the error code in a Produce response, version 3, for one partition."""
-    answer = Answer(response)
-    answer.take("i"), answer.text(), answer.take("i"), answer.take("i")
-    return answer.take("h")
+    return error_code(KAFKA.response("Produce", 3, encoded))
 
 
 class Crowd:

@@ -8,17 +8,10 @@ import socketserver
 import struct
 import threading
 
-from lib.kafka_wire import Answer, batch, text
+from lib.kafka_codec import Message
+from lib.kafka_wire import KAFKA, batch, only
 
-FETCH, LIST_OFFSETS, METADATA, OFFSET_FETCH, FIND_COORDINATOR = 1, 2, 3, 9, 10
-LIST_GROUPS, API_VERSIONS, DESCRIBE_CONFIGS = 16, 18, 32
 NOT_COORDINATOR = 16
-NO_THROTTLE = struct.pack(">i", 0)
-NULL = struct.pack(">h", -1)
-
-
-def array(items: list[bytes]) -> bytes:
-    return struct.pack(">i", len(items)) + b"".join(items)
 
 
 class FakeKafka:
@@ -43,10 +36,12 @@ class FakeKafka:
         class Handler(socketserver.StreamRequestHandler):
             def handle(self) -> None:
                 while head := self.rfile.read(4):
-                    request = Answer(self.rfile.read(struct.unpack(">i", head)[0]))
-                    api, _, correlation = request.take("h"), request.take("h"), request.take("i")
-                    request.text()
-                    body = cluster.respond(broker, api, request)
+                    frame = self.rfile.read(int.from_bytes(head, "big"))
+                    key, version, correlation, id_size = struct.unpack_from(">hhih", frame)
+                    api = KAFKA.api_names[key]
+                    request = KAFKA.decode(api + "Request", version, frame[10 + max(id_size, 0):])
+                    response = cluster.respond(broker, api, request)
+                    body = KAFKA.encode(api + "Response", version, response)
                     self.wfile.write(struct.pack(">ii", len(body) + 4, correlation) + body)
 
         server = socketserver.ThreadingTCPServer(("127.0.0.1", 0), Handler)
@@ -58,71 +53,57 @@ class FakeKafka:
             server.shutdown()
             server.server_close()
 
-    def endpoint(self, broker: int) -> bytes:
-        return struct.pack(">i", broker) + text("127.0.0.1") + struct.pack(">i", self.port(broker))
+    def endpoint(self, broker: int) -> Message:
+        return dict(NodeId=broker, Host="127.0.0.1", Port=self.port(broker))
 
-    def respond(self, broker: int, api: int, request: Answer) -> bytes:
-        if api == API_VERSIONS:
-            return struct.pack(">h", 0) + array([])
-        if api == FIND_COORDINATOR:
-            coordinator = self.groups.get(request.text() or "", 1)
-            return NO_THROTTLE + struct.pack(">h", 0) + NULL + self.endpoint(coordinator)
-        if api == LIST_GROUPS:
-            own = [text(name) + text("consumer")
-                   for name, at in self.groups.items() if at == broker]
+    def respond(self, broker: int, api: str, request: Message) -> Message:
+        if api == "ApiVersions":
+            return {}
+        if api == "FindCoordinator":
+            return dict(self.endpoint(self.groups.get(request["Key"], 1)), ErrorMessage=None)
+        if api == "ListGroups":
             error = self.list_groups_errors.get(broker, 0)
-            return NO_THROTTLE + struct.pack(">h", error) + array([] if error else own)
-        if api == OFFSET_FETCH:
-            if self.groups.get(request.text() or "") != broker:
-                return NO_THROTTLE + array([]) + struct.pack(">h", NOT_COORDINATOR)
-            offset = struct.pack(">iqi", 0, 0, -1) + text("") + struct.pack(">h", 0)
-            return NO_THROTTLE + array([text("orders") + array([offset])]) + struct.pack(">h", 0)
-        handlers = {METADATA: self.metadata, DESCRIBE_CONFIGS: self.describe_configs,
-                    LIST_OFFSETS: self.list_offsets, FETCH: self.fetch}
-        return NO_THROTTLE + handlers[api](request)
+            return dict(ErrorCode=error, Groups=[
+                dict(GroupId=name, ProtocolType="consumer")
+                for name, at in self.groups.items() if at == broker and not error])
+        if api == "OffsetFetch":
+            if self.groups.get(request["GroupId"]) != broker:
+                return dict(ErrorCode=NOT_COORDINATOR)
+            return dict(Topics=[dict(Name="orders", Partitions=[dict(CommittedOffset=0)])])
+        if api == "DescribeConfigs":
+            return dict(Results=[dict(ResourceType=each["ResourceType"], ErrorMessage=None,
+                                      ResourceName=each["ResourceName"])
+                                 for each in request["Resources"]])
+        handlers = dict(Metadata=self.metadata, ListOffsets=self.list_offsets, Fetch=self.fetch)
+        return handlers[api](request)
 
-    def metadata(self, _: Answer) -> bytes:
-        def topic(name: str, leaders: list[int], error: int = 0) -> bytes:
-            replicas = array([struct.pack(">i", broker) for broker in self.servers])
-            partitions = [struct.pack(">hii", 0, index, leader) + replicas + replicas + array([])
-                          for index, leader in enumerate([] if error else leaders)]
-            return (struct.pack(">h", error) + text(name) + struct.pack(">?", name[0] == "_") +
-                    array(partitions))
+    def metadata(self, _: Message) -> Message:
+        def topic(name: str, leaders: list[int], error: int = 0) -> Message:
+            return dict(ErrorCode=error, Name=name, IsInternal=name[0] == "_", Partitions=[
+                dict(PartitionIndex=index, LeaderId=leader, ReplicaNodes=[1, 2], IsrNodes=[1, 2])
+                for index, leader in enumerate([] if error else leaders)])
 
-        return (array([self.endpoint(broker) + NULL for broker in self.servers]) + text("fake") +
-                struct.pack(">i", 1) + array([topic("__consumer_offsets", self.offsets_leaders),
-                                              topic("__transaction_state", [1]),
-                                              topic("orders", [1], self.topic_error)]))
-
-    def describe_configs(self, request: Answer) -> bytes:
-        def resource() -> bytes:
-            kind, name, _ = request.take("b"), request.text() or "", request.take("i")
-            return struct.pack(">h", 0) + NULL + struct.pack(">b", kind) + text(name) + array([])
-
-        return array(request.list(resource))
+        return dict(Brokers=[self.endpoint(broker) for broker in self.servers], ClusterId="fake",
+                    ControllerId=1, Topics=[topic("__consumer_offsets", self.offsets_leaders),
+                                            topic("__transaction_state", [1]),
+                                            topic("orders", [1], self.topic_error)])
 
     def end(self) -> int:
         return max(self.offsets, default=-1) + 1
 
-    def fetch(self, request: Answer) -> bytes:
-        """Serves version 5 for the only partition of `orders`."""
+    def fetch(self, request: Message) -> Message:
+        """Serves the only partition of `orders`."""
         if self.later_offsets:
             self.offsets = self.later_offsets.pop(0)
-        for field in "iiiibi":
-            request.take(field)
-        request.text()
-        *_, start = (request.take(field) for field in "iiq")
+        start = only(request, "FetchOffset")
         batches = b"".join(struct.pack(">q", offset) + batch(b"value")[8:]
                            for offset in self.offsets if offset >= start)
-        partition = struct.pack(">ihqqqii", 0, 0, self.end(), self.end(), 0, 0, len(batches))
-        return array([text("orders") + array([partition + batches])])
+        return dict(Responses=[dict(Topic="orders", Partitions=[dict(
+            HighWatermark=self.end(), LastStableOffset=self.end(), LogStartOffset=0,
+            Records=batches)])])
 
-    def list_offsets(self, request: Answer) -> bytes:
-        def partition() -> bytes:
-            index, timestamp = request.take("i"), request.take("q")
-            return struct.pack(">ihqq", index, 0, -1, self.end() if timestamp == -1 else 0)
-
-        request.take("i")
-        request.take("b")
-        return array(request.list(
-            lambda: text(request.text() or "") + array(request.list(partition))))
+    def list_offsets(self, request: Message) -> Message:
+        return dict(Topics=[dict(Name=topic["Name"], Partitions=[
+            dict(PartitionIndex=each["PartitionIndex"],
+                 Offset=self.end() if each["Timestamp"] == -1 else 0)
+            for each in topic["Partitions"]]) for topic in request["Topics"]])

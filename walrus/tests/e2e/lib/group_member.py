@@ -1,25 +1,11 @@
 """A member of a consumer group that performs the classic group protocol step by step."""
 
-import struct
+from lib.kafka_codec import Message
+from lib.kafka_wire import KAFKA, Wire, error_code, request
+from lib.partition_requests import offset_commit
 
-from lib.kafka_wire import Answer, Wire, request, text
-
-OFFSET_COMMIT, FIND_COORDINATOR, JOIN, HEARTBEAT, LEAVE, SYNC = 8, 10, 11, 12, 13, 14
 MEMBER_ID_REQUIRED = 79
 HOURS_MS = 1_800_000  # The maximum session timeout, which is longer than any test waits.
-
-
-def blob(data: bytes) -> bytes:
-    return struct.pack(">i", len(data)) + data
-
-
-def optional(value: str | None) -> bytes:
-    return struct.pack(">h", -1) if value is None else text(value)
-
-
-def subscription(topic: str) -> bytes:
-    """What a consumer sends of itself: version 1, one topic, no data, no partitions yet."""
-    return struct.pack(">hi", 1, 1) + text(topic) + struct.pack(">ii", -1, 0)
 
 
 class Member:
@@ -29,30 +15,19 @@ class Member:
         self.wire, self.group, self.instance = Wire(address), group, instance
         self.id, self.generation, self.leader = "", -1, ""
 
-    def response(self) -> Answer:
-        data = self.wire.receive()
-        assert data is not None, "the broker closed the connection"
-        return Answer(data)
-
-    def last_error_code(self, api_key: int, version: int, body: bytes) -> int:
-        """Sends a request whose response ends with an error code, and returns that code."""
-        self.wire.send(request(api_key, version, body))
-        return int.from_bytes(self.response().data[-2:], "big", signed=True)
-
     def ask_to_join(self, topic: str = "t", session_ms: int = HOURS_MS) -> None:
-        body = (text(self.group) + struct.pack(">ii", session_ms, 60_000) + text(self.id) +
-                optional(self.instance) + text("consumer") + struct.pack(">i", 1) + text("range") +
-                blob(subscription(topic)))
-        self.wire.send(request(JOIN, 5, body))
+        subscription = KAFKA.encode("ConsumerProtocolSubscription", 1, {"Topics": [topic]})
+        self.wire.send(request(
+            "JoinGroup", 5, **self.identity(), SessionTimeoutMs=session_ms,
+            RebalanceTimeoutMs=60_000, ProtocolType="consumer",
+            Protocols=[dict(Name="range", Metadata=b"\0\1" + subscription)]))
 
     def joined(self) -> int:
         """The error code of the answer, which comes when the group is complete."""
-        answer = self.response()
-        answer.take("i")
-        error, self.generation = answer.take("h"), answer.take("i")
-        answer.text()
-        self.leader, self.id = answer.text() or "", answer.text() or ""
-        return error
+        response = self.wire.response("JoinGroup", 5)
+        self.id, self.leader = response["MemberId"], response["Leader"]
+        self.generation = response["GenerationId"]
+        return error_code(response)
 
     def join(self, topic: str = "t") -> None:
         """As clients do: with the id that they are given first."""
@@ -62,29 +37,27 @@ class Member:
             error = self.joined()
         assert error == 0, error
 
-    def who(self) -> bytes:
-        return (text(self.group) + struct.pack(">i", self.generation) + text(self.id) +
-                optional(self.instance))
+    def identity(self) -> Message:
+        return dict(GroupId=self.group, MemberId=self.id, GroupInstanceId=self.instance)
 
     def sync(self, parts: dict[str, bytes] | None = None) -> bytes:
-        given = b"".join(text(member) + blob(part) for member, part in (parts or {}).items())
-        body = self.who() + struct.pack(">i", len(parts or {})) + given
-        self.wire.send(request(SYNC, 3, body))
-        answer = self.response()
-        answer.take("i")
-        assert (error := answer.take("h")) == 0, error
-        return answer.data[answer.at + 4:]
+        given = [dict(MemberId=member, Assignment=part) for member, part in (parts or {}).items()]
+        response = self.wire.ask("SyncGroup", 3, **self.identity(), GenerationId=self.generation,
+                                 Assignments=given)
+        assert error_code(response) == 0, response
+        return bytes(response["Assignment"])
 
     def heartbeat(self) -> int:
-        return self.last_error_code(HEARTBEAT, 3, self.who())
+        return error_code(
+            self.wire.ask("Heartbeat", 3, **self.identity(), GenerationId=self.generation))
 
     def commit(self, topic: str, offset: int) -> int:
-        body = (self.who() + struct.pack(">i", 1) + text(topic) +
-                struct.pack(">iiqi", 1, 0, offset, -1) + text(""))
-        return self.last_error_code(OFFSET_COMMIT, 7, body)
+        fields = offset_commit(self.group, topic, offset) | self.identity()
+        return error_code(
+            self.wire.ask("OffsetCommit", 7, **fields, GenerationIdOrMemberEpoch=self.generation))
 
     def leave(self, member: str | None = None, instance: str | None = None) -> int:
         """By itself, or as a tool takes out another one by its instance id."""
-        body = (text(self.group) + struct.pack(">i", 1) +
-                text(self.id if member is None else member) + optional(instance))
-        return self.last_error_code(LEAVE, 3, body)
+        leaving = dict(MemberId=self.id if member is None else member, GroupInstanceId=instance)
+        response = self.wire.ask("LeaveGroup", 3, GroupId=self.group, Members=[leaving])
+        return int(response["ErrorCode"] or error_code(response["Members"][0]))

@@ -1,11 +1,12 @@
-"""Kafka requests about one partition or its topic, written and parsed on the wire."""
+"""Kafka requests about one partition or its topic."""
 
 import struct
-from typing import NamedTuple
+from collections.abc import Iterable
+from typing import Any, NamedTuple
 
-from lib.kafka_wire import FETCH, METADATA, PRODUCE, Answer, Wire, metadata, produce, text, varint
+from lib.kafka_codec import Message
+from lib.kafka_wire import Wire, error_code, fetch, metadata, only, produce
 
-LIST_OFFSETS, DELETE_RECORDS, DESCRIBE_CONFIGS, INCREMENTAL_ALTER_CONFIGS = 2, 21, 32, 44
 LATEST, EARLIEST = -1, -2
 TOPIC_RESOURCE, SET_ON_TOPIC = 2, 1
 
@@ -24,43 +25,61 @@ class Replicas(NamedTuple):
     offline: list[int]
 
 
-def keyed_record(number: int, key: bytes, value: bytes | None) -> bytes:
-    """Returns the record with offset delta `number`.  A value of None makes a tombstone."""
-    stored = varint(-1) if value is None else varint(len(value)) + value
-    body = b"\0" + varint(0) + varint(number) + varint(len(key)) + key + stored + varint(0)
-    return varint(len(body)) + body
+def topics(topic: str, partitions: Iterable[int] = (0,), **fields: Any) -> list[Message]:
+    """Returns the array of topics that most requests have.  Each partition gets the `fields`."""
+    return [dict(Name=topic, Partitions=[dict(PartitionIndex=n, **fields) for n in partitions])]
 
 
-def partition_zero(topic: str, body: bytes) -> bytes:
-    return struct.pack(">i", 1) + text(topic) + struct.pack(">ii", 1, 0) + body
+def list_offsets(topic: str, timestamp: int, partition: int = 0) -> Message:
+    return dict(ReplicaId=-1, Topics=topics(topic, [partition], Timestamp=timestamp))
 
 
-def ask(client: Wire, api: int, version: int, body: bytes) -> bytes:
-    response = client.ask(api, version, body)
-    assert response is not None, "the broker closed the connection"
-    return response
+def deletion(topic: str, offset: int) -> Message:
+    return dict(Topics=topics(topic, Offset=offset), TimeoutMs=30_000)
 
 
-def append(client: Wire, topic: str, batch: bytes, acks: int = -1) -> tuple[int, int, int]:
+def offset_commit(group: str | bytes, topic: str, offset: int, **fields: Any) -> Message:
+    """`fields` are passed to topics()."""
+    return dict(GroupId=group, Topics=topics(topic, CommittedOffset=offset, **fields))
+
+
+def offset_fetch(group: str, topic: str) -> Message:
+    return dict(GroupId=group, Topics=[dict(Name=topic, PartitionIndexes=[0])])
+
+
+def resources(kind: int, name: str, **fields: Any) -> Message:
+    """Returns the fields of a request about the configs of one resource."""
+    return dict(Resources=[dict(ResourceType=kind, ResourceName=name, **fields)])
+
+
+def set_quota(user: str, name: str, value: float, remove: bool = False) -> Message:
+    return dict(Entries=[dict(Entity=[dict(EntityType="user", EntityName=user)],
+                              Ops=[dict(Key=name, Value=value, Remove=remove)])])
+
+
+def acl(resource: int, name: str, operation: int, permission: int, principal: str = "User:*",
+        host: str = "*", is_filter: bool = False) -> Message:
+    """Returns an ACL, or the filter that matches it."""
+    fields = dict(ResourceType=resource, ResourceName=name, Principal=principal, Host=host)
+    return dict({key + "Filter" * is_filter: value for key, value in fields.items()},
+                Operation=operation, PermissionType=permission)
+
+
+def append(client: Wire, topic: str, batch: bytes, acks: int = -1) -> tuple[int, ...]:
     """Returns the error code, the offset and the log append time."""
-    response = ask(client, PRODUCE, 3, produce(topic, batch, acks))
-    error, offset, append_time = struct.unpack(">hqq", response[-22:-4])
-    return error, offset, append_time
+    response = client.ask("Produce", 3, **produce(topic, batch, acks))
+    return tuple(only(response, "ErrorCode", "BaseOffset", "LogAppendTimeMs"))
 
 
 def fetch_batches(client: Wire, topic: str, offset: int, *, max_bytes: int = 1 << 20,
                   wait_ms: int = 50, committed: bool = False, replica_id: int = -1) -> list[Batch]:
     """Returns the headers of the batches in one Fetch response."""
-    body = (struct.pack(">iiiib", replica_id, wait_ms, 1, 50 << 20, committed) +
-            partition_zero(topic, struct.pack(">qi", offset, max_bytes)))
-    response = ask(client, FETCH, 4, body)
-    at = 4 + 4 + len(text(topic)) + 4 + 4
-    error, _, _, aborted = struct.unpack_from(">hqqi", response, at)
-    assert error == 0, f"Fetch failed with error {error}"
-    at += 22 + 16 * max(aborted, 0) + 4
-    batches = []
-    while at < len(response):
-        first, size, delta, latest, records = struct.unpack_from(">qi11xi8xq14xi", response, at)
+    response = client.ask("Fetch", 4, **fetch(topic, offset, max_bytes, ReplicaId=replica_id,
+                                              MaxWaitMs=wait_ms, IsolationLevel=committed))
+    assert error_code(response) == 0, f"Fetch failed with error {error_code(response)}"
+    data, at, batches = only(response, "Records") or b"", 0, []
+    while at < len(data):
+        first, size, delta, latest, records = struct.unpack_from(">qi11xi8xq14xi", data, at)
         batches.append(Batch(first, first + delta, records, latest))
         at += 12 + size
     return batches
@@ -68,43 +87,50 @@ def fetch_batches(client: Wire, topic: str, offset: int, *, max_bytes: int = 1 <
 
 def list_offset(client: Wire, topic: str, timestamp: int, partition: int = 0) -> tuple[int, int]:
     """Returns the error code and the offset."""
-    body = struct.pack(">ii", -1, 1) + text(topic) + struct.pack(">iiq", 1, partition, timestamp)
-    error, _, offset = struct.unpack(">hqq", ask(client, LIST_OFFSETS, 1, body)[-18:])
-    return error, offset
+    response = client.ask("ListOffsets", 1, **list_offsets(topic, timestamp, partition))
+    return error_code(response), only(response, "Offset")
+
+
+def delete_before(client: Wire, topic: str, offset: int) -> tuple[int, int]:
+    """Returns the low watermark and the error code."""
+    response = client.ask("DeleteRecords", 0, **deletion(topic, offset))
+    return only(response, "LowWatermark"), error_code(response)
 
 
 def delete_records(client: Wire, topic: str, offset: int) -> int:
     """Returns the error code."""
-    body = partition_zero(topic, struct.pack(">q", offset)) + struct.pack(">i", 30_000)
-    return int.from_bytes(ask(client, DELETE_RECORDS, 0, body)[-2:], "big", signed=True)
+    return delete_before(client, topic, offset)[1]
 
 
-def alter_configs(client: Wire, topic: str, configs: dict[str, str]) -> int:
-    """Sets the configs and returns the error code."""
-    entries = b"".join(text(name) + b"\0" + text(value) for name, value in configs.items())
-    body = (struct.pack(">ib", 1, TOPIC_RESOURCE) + text(topic) + struct.pack(">i", len(configs)) +
-            entries + b"\0")
-    return int.from_bytes(ask(client, INCREMENTAL_ALTER_CONFIGS, 0, body)[8:10], "big", signed=True)
+def epoch_end(client: Wire, topic: str, epoch: int) -> int:
+    """Returns the end offset of a leader epoch."""
+    asked = [dict(Topic=topic, Partitions=[dict(Partition=0, LeaderEpoch=epoch)])]
+    return int(only(client.ask("OffsetForLeaderEpoch", 2, Topics=asked), "EndOffset"))
+
+
+def move_replica(client: Wire, topic: str, directory: str) -> int:
+    """Asks for partition 0 to be moved to a data directory, and returns the error code."""
+    moves = [dict(Path=directory, Topics=[dict(Name=topic, Partitions=[0])])]
+    return error_code(client.ask("AlterReplicaLogDirs", 1, Dirs=moves))
+
+
+def alter_configs(client: Wire, name: str, configs: dict[str, str], kind: int = TOPIC_RESOURCE,
+                  operation: int = 0) -> int:
+    """Returns the error code.  The default operation sets the configs."""
+    entries = [dict(Name=key, ConfigOperation=operation, Value=configs[key]) for key in configs]
+    fields = resources(kind, name, Configs=entries)
+    return error_code(client.ask("IncrementalAlterConfigs", 0, **fields))
 
 
 def describe_configs(client: Wire, topic: str) -> dict[str, tuple[str | None, bool]]:
     """Returns each config's value, and whether it was set on the topic."""
-    body = struct.pack(">ib", 1, TOPIC_RESOURCE) + text(topic) + struct.pack(">i?", -1, False)
-    answer = Answer(ask(client, DESCRIBE_CONFIGS, 1, body))
-    answer.take("i"), answer.take("i"), answer.take("h"), answer.text()
-    answer.take("b"), answer.text()
-    configs = {}
-    for _ in range(answer.take("i")):
-        name, value, _, source = answer.text(), answer.text(), answer.take("b"), answer.take("b")
-        answer.take("b"), answer.take("i")
-        configs[str(name)] = (value, source == SET_ON_TOPIC)
-    return configs
+    fields = resources(TOPIC_RESOURCE, topic, ConfigurationKeys=None)
+    return {config["Name"]: (config["Value"], config["ConfigSource"] == SET_ON_TOPIC)
+            for config in only(client.ask("DescribeConfigs", 1, **fields), "Configs")}
 
 
 def describe_replicas(client: Wire, topic: str) -> Replicas:
     """Returns what Metadata reports for a topic with one partition.  The lists are sorted."""
-    response = ask(client, METADATA, 5, metadata(topic, may_create=False))
-    answer = Answer(response[response.rindex(text(topic)) + len(text(topic)):])
-    answer.take("b"), answer.take("i"), answer.take("h"), answer.take("i")
-    leader = answer.take("i")
-    return Replicas(leader, *(sorted(answer.list(lambda: answer.take("i"))) for _ in range(3)))
+    response = client.ask("Metadata", 5, **metadata(topic, may_create=False))
+    lists = only(response, "ReplicaNodes", "IsrNodes", "OfflineReplicas")
+    return Replicas(only(response, "LeaderId"), *(sorted(each) for each in lists))

@@ -2,16 +2,43 @@
 
 import struct
 
-from lib.kafka_wire import crc32c, varint
-
 NONE, GZIP = 0, 1
 NOBODY = (-1, -1, -1)
 
 
-def record(number: int, after_ms: int, value: bytes) -> bytes:
-    """The record of that number in its batch, so long after the batch's first."""
-    body = (b"\0" + varint(after_ms) + varint(number) + varint(-1) + varint(len(value)) + value +
-            varint(0))
+def crc32c_table() -> list[int]:
+    table = []
+    for value in range(256):
+        for _ in range(8):
+            value = value >> 1 ^ (0x82F63B78 if value & 1 else 0)
+        table.append(value)
+    return table
+
+
+CRC32C = crc32c_table()
+
+
+def crc32c(data: bytes) -> int:
+    crc = 0xFFFFFFFF
+    for byte in data:
+        crc = crc >> 8 ^ CRC32C[(crc ^ byte) & 0xFF]
+    return crc ^ 0xFFFFFFFF
+
+
+def varint(number: int) -> bytes:
+    number = number << 1 ^ number >> 63
+    out = bytearray()
+    while number > 0x7F:
+        out.append(number & 0x7F | 0x80)
+        number >>= 7
+    out.append(number)
+    return bytes(out)
+
+
+def record(number: int, after_ms: int, value: bytes | None, key: bytes | None = None) -> bytes:
+    """Returns a record with these offset and timestamp deltas.  A tombstone has the value None."""
+    fields = (varint(-1) if each is None else varint(len(each)) + each for each in (key, value))
+    body = b"\0" + varint(after_ms) + varint(number) + b"".join(fields) + varint(0)
     return varint(len(body)) + body
 
 
@@ -25,8 +52,8 @@ def seal(records: bytes, count: int, first_ms: int, latest_ms: int,
 
 
 def batch_at(times_ms: list[int], value: bytes = b"x",
-             producer: tuple[int, int, int] = NOBODY) -> bytes:
+             producer: tuple[int, int, int] = NOBODY, key: bytes | None = None) -> bytes:
     """One record for each time."""
     records = b"".join(
-        record(number, time - times_ms[0], value) for number, time in enumerate(times_ms))
+        record(number, time - times_ms[0], value, key) for number, time in enumerate(times_ms))
     return seal(records, len(times_ms), times_ms[0], max(times_ms), producer)

@@ -6,6 +6,8 @@ import struct
 import threading
 from collections.abc import Callable, Iterator
 
+from lib.kafka_wire import KAFKA
+
 
 class Relay:
     """Forwards the connections at `port` to `target_port`.  Both are on the loopback address."""
@@ -80,15 +82,16 @@ class KafkaRelay(Relay):
     """
 
     def __init__(self, target_port: int = 0):
-        self.once: dict[int, Callable[[], bytes | None]] = {}
-        self.frozen: set[int] = set()
+        self.once: dict[str, Callable[[], bytes | None]] = {}
+        self.frozen: set[str] = set()
         self.responses: dict[bytes, bytes] = {}
         super().__init__(target_port)
 
     def serve(self, client: socket.socket, server: socket.socket) -> None:
         while True:
             frame = read_frame(client)
-            api, key = int.from_bytes(frame[:2], "big"), frame[:4] + frame[8:]
+            api = KAFKA.api_names.get(int.from_bytes(frame[:2], "big"), "")
+            key = frame[:4] + frame[8:]
             response = self.once.pop(api, lambda: None)() or self.responses.get(key)
             if response is None:
                 server.sendall(struct.pack(">i", len(frame)) + frame)

@@ -1,9 +1,8 @@
 """Fetch version 11, which has fetch sessions and the consumer's rack."""
 
-import struct
 from typing import NamedTuple
 
-from lib.kafka_wire import Wire, request, text
+from lib.kafka_wire import Wire, request
 
 
 class Fetched(NamedTuple):
@@ -22,29 +21,22 @@ class Session(Wire):
 
     def begin(self, offsets: dict[int, int], wait_ms: int = 0) -> None:
         """Sends a request that adds these partitions or moves their fetch offsets."""
-        body = struct.pack(">iiiibiii", -1, wait_ms, 1, 1 << 20, 1, self.id, self.epoch, 1)
-        body += text(self.topic) + struct.pack(">i", len(offsets))
-        for partition, offset in offsets.items():
-            body += struct.pack(">iiqqi", partition, -1, offset, -1, 1 << 20)
-        self.send(request(1, 11, body + struct.pack(">i", 0) + text(self.rack)))
+        moved = [dict(Partition=partition, FetchOffset=offset, PartitionMaxBytes=1 << 20)
+                 for partition, offset in offsets.items()]
+        self.send(request("Fetch", 11, MaxWaitMs=wait_ms, MinBytes=1, MaxBytes=1 << 20,
+                          IsolationLevel=1, SessionId=self.id, SessionEpoch=self.epoch,
+                          Topics=[dict(Topic=self.topic, Partitions=moved)], RackId=self.rack))
         self.epoch += 1
 
-    def response(self) -> dict[int, Fetched]:
+    def fetched(self) -> dict[int, Fetched]:
         """Returns the partitions of the next response."""
-        data = self.receive() or b""
-        error, self.id, topics = struct.unpack_from(">hii", data, 4)
-        assert error == 0, error
-        at, found = 14, {}
-        for _ in range(topics):
-            at += len(text(self.topic)) + 4
-            for _ in range(struct.unpack_from(">i", data, at - 4)[0]):
-                index, error, _, _, start, aborted = struct.unpack_from(">ihqqqi", data, at)
-                at += 34 + 16 * max(aborted, 0)
-                preferred, size = struct.unpack_from(">ii", data, at)
-                found[index] = Fetched(error, start, preferred, data[at + 8:at + 8 + size])
-                at += 8 + size
-        return found
+        response = self.response("Fetch", 11)
+        assert response["ErrorCode"] == 0, response
+        self.id = response["SessionId"]
+        return {each["PartitionIndex"]: Fetched(each["ErrorCode"], each["LogStartOffset"],
+                                                each["PreferredReadReplica"], each["Records"])
+                for topic in response["Responses"] for each in topic["Partitions"]}
 
     def poll(self, offsets: dict[int, int], wait_ms: int = 0) -> dict[int, Fetched]:
         self.begin(offsets, wait_ms)
-        return self.response()
+        return self.fetched()
