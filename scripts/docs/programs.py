@@ -1,18 +1,18 @@
 """Runs walrusd and walrus-cli for the generated references, isolated from the user's settings."""
 
 import os
-import re
-import socket
-import struct
 import subprocess
-import tempfile
+import sys
 import urllib.request
 from pathlib import Path
 from typing import NamedTuple
 
+sys.path.append(str(Path(__file__).resolve().parents[2] / "walrus" / "tests" / "e2e"))
+from lib.cluster import Cluster  # noqa: E402
+from lib.kafka_wire import Wire, create_topics, only  # noqa: E402
+from lib.partition_requests import TOPIC_RESOURCE, resources  # noqa: E402
+
 TIMEOUT_S = 60
-CREATE_TOPICS, DESCRIBE_CONFIGS = 19, 32
-TOPIC_RESOURCE = 2
 
 
 class DocsError(Exception):
@@ -26,77 +26,36 @@ class TopicConfig(NamedTuple):
     documentation: str
 
 
-def kafka_string(text: str) -> bytes:
-    return struct.pack(">h", len(text)) + text.encode()
-
-
-class Response:
-    """Reads the fields of a Kafka response in order."""
-
-    def __init__(self, data: bytes) -> None:
-        self.data = data
-
-    def skip(self, size: int) -> bytes:
-        skipped, self.data = self.data[:size], self.data[size:]
-        return skipped
-
-    def integer(self, size: int) -> int:
-        return int.from_bytes(self.skip(size), "big", signed=True)
-
-    def string(self) -> str:
-        return self.skip(max(self.integer(2), 0)).decode()
-
-
 class Broker(NamedTuple):
     kafka: str
     admin: str
-    peer: str
 
     def metrics(self) -> str:
         direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         with direct.open(f"http://{self.admin}/metrics", timeout=TIMEOUT_S) as response:
             return str(response.read().decode())
 
-    def request(self, api: int, version: int, body: bytes) -> Response:
-        host, _, port = self.kafka.rpartition(":")
-        frame = struct.pack(">hhi", api, version, 1) + kafka_string("docs") + body
-        with socket.create_connection((host, int(port)), TIMEOUT_S) as connection:
-            connection.sendall(struct.pack(">i", len(frame)) + frame)
-            with connection.makefile("rb") as stream:
-                response = Response(stream.read(int.from_bytes(stream.read(4), "big")))
-        response.skip(12)  # The correlation id, the throttle time and the number of results.
-        return response
-
     def create_topic(self, topic: str, configs: dict[str, str]) -> tuple[int, str]:
         """Returns the error code and the message, which is a warning if the code is 0."""
-        body = struct.pack(">i", 1) + kafka_string(topic)
-        body += struct.pack(">ihii", 1, 1, 0, len(configs))
-        body += b"".join(kafka_string(key) + kafka_string(value) for key, value in configs.items())
-        body += struct.pack(">i?", TIMEOUT_S * 1000, False)
-        response = self.request(CREATE_TOPICS, 2, body)
-        response.string()
-        return response.integer(2), response.string()
+        fields = create_topics([topic], 1, configs, ReplicationFactor=1)
+        with Wire(self.kafka) as client:
+            [result] = client.ask("CreateTopics", 2, **fields)["Topics"]
+        return result["ErrorCode"], result["ErrorMessage"] or ""
 
     def topic_configs(self, topic: str, *names: str) -> list[TopicConfig]:
         """Describes the named configs, or all listed ones."""
-        body = struct.pack(">ib", 1, TOPIC_RESOURCE) + kafka_string(topic)
-        body += struct.pack(">i", len(names) or -1) + b"".join(map(kafka_string, names))
-        response = self.request(DESCRIBE_CONFIGS, 3, body + struct.pack(">??", False, True))
-        error, message = response.integer(2), response.string()
+        fields = resources(TOPIC_RESOURCE, topic, ConfigurationKeys=names or None)
+        with Wire(self.kafka) as client:
+            response = client.ask("DescribeConfigs", 3, **fields, IncludeDocumentation=True)
+        error, message, configs = only(response, "ErrorCode", "ErrorMessage", "Configs")
         if error:
             raise DocsError(f"DescribeConfigs of {topic} failed with error {error}: {message}")
-        response.skip(1)  # The resource type.
-        response.string()
-        configs = []
-        for _ in range(response.integer(4)):
-            name, value = response.string(), response.string()
-            response.skip(7)  # Read-only, source, sensitive and an empty list of synonyms.
-            configs.append(TopicConfig(name, value, response.integer(1), response.string()))
-        return configs
+        return [TopicConfig(each["Name"], each["Value"] or "", each["ConfigType"],
+                            each["Documentation"] or "") for each in configs]
 
 
 class Programs:
-    """Owns a temporary directory and the brokers that run in it."""
+    """Runs the two programs, and owns the brokers that it starts."""
 
     def __init__(self) -> None:
         for variable in ("WALRUSD", "WALRUS_CLI"):
@@ -104,20 +63,16 @@ class Programs:
                 raise DocsError(f"{variable} must be the path of a built program")
         self.walrusd = Path(os.environ["WALRUSD"]).absolute()
         self.cli = Path(os.environ["WALRUS_CLI"]).absolute()
-        self.directory = tempfile.TemporaryDirectory(prefix="walrus-docs-")
-        self.path = Path(self.directory.name)
         self.environment = {name: value for name, value in os.environ.items()
                             if not name.startswith("WALRUS")}
-        self.processes: list[subprocess.Popen[str]] = []
+        self.cluster = Cluster(str(self.walrusd), "--config=/dev/null",
+                               environment=self.environment)
 
     def __enter__(self) -> "Programs":
         return self
 
     def __exit__(self, *_: object) -> None:
-        for process in self.processes:
-            process.kill()
-            process.communicate()
-        self.directory.cleanup()
+        self.cluster.close()
 
     def output(self, program: Path, *arguments: str, stdin: str = "") -> str:
         # The usage line has the name by which a program is called.
@@ -128,25 +83,10 @@ class Programs:
             raise DocsError(f"{program.name} {' '.join(arguments)} failed: {done.stderr}")
         return done.stdout
 
-    def start_broker(self, node_id: int, *flags: str) -> Broker:
-        config, log = self.path / "broker.toml", self.path / f"{node_id}.log"
-        config.write_text("text_port = 0\nkafka_port = 0\nadmin_port = 0\nraft_port = 0\n")
-        process = subprocess.Popen(
-            [self.walrusd, "--config", config, "--node-id", str(node_id), "--log-file", log,
-             *flags], cwd=self.path, env=self.environment, stdout=subprocess.PIPE, text=True)
-        self.processes.append(process)
-        assert process.stdout is not None
-        ready = re.search(r"kafka=(\S+) admin=(\S+)", process.stdout.readline())
-        if not ready:
-            raise DocsError(f"broker {node_id} did not start; its log is:\n{log.read_text()}")
-        command = self.output(self.cli, "--admin", ready[2], "cluster", "add", "99")
-        peer = re.search(r"--join (\S+)", command)
-        if not peer:
-            raise DocsError(f"`walrus-cli cluster add` printed no peer address: {command}")
-        return Broker(kafka=ready[1], admin=ready[2], peer=peer[1])
-
     def start_cluster(self) -> Broker:
         """Starts two brokers, because some metrics describe peers, and returns the first."""
-        first = self.start_broker(1)
-        self.start_broker(2, "--join", first.peer)
-        return first
+        try:
+            first, _ = self.cluster.form(2)
+        except AssertionError as error:
+            raise DocsError(f"a broker did not start: {error}") from error
+        return Broker(first.kafka, first.admin)
