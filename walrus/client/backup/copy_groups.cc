@@ -99,7 +99,7 @@ Status check_share_groups_are_supported(KafkaNodes& target, std::vector<Group>& 
     share_groups.clear();
     return report_omission(
         fmt::format("the share groups {} cannot be copied, because the target cluster does not "
-                    "support share groups; upgrade all its brokers to cluster version 6",
+                    "support share groups; upgrade its brokers",
                     fmt::join(names, ", ")),
         observer);
 }

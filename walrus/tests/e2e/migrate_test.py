@@ -447,15 +447,6 @@ class ShareGroups(TwoClusters):
         self.assertIn("group workers keeps its value", str(self.migrate("--cut-over")["warnings"]))
         self.assertEqual(self.copied()[1], ["latest", "earliest"])
 
-    def test_a_target_without_share_groups_is_rejected_before_anything_is_copied(self):
-        self.start_target(*SMALL, "--bootstrap", "--raft-port=0", "--hold-cluster-version")
-        self.backup()
-        for output in (self.restore(code=1), self.migrate("--cut-over", code=1)):
-            self.assertIn("share groups others, workers cannot be copied", output)
-        self.assertEqual(self.run_command(*self.cli(self.target), "topics", "list", code=0), [])
-        self.assertIn("cannot be copied", str(self.restore("--allow-incomplete")["notes"]))
-        self.assertEqual(self.groups(self.target, "list"), [])
-
 
 class Omissions(TwoClusters):
     def test_a_backup_without_the_admin_api_needs_flags_and_records_them(self):

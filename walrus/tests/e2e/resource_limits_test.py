@@ -23,7 +23,7 @@ def metric(server, name):
 
 @on_one_and_three
 class SegmentReplicas:
-    # Below cluster version 3, this ring would allow only 3,495 replicas.
+    # Without its topic catalog, a WAL with this ring would allow only 3,495 replicas.
     flags = (*TINY_WAL, "--max-segment-replicas=5000")
 
     def append(self, topic):
@@ -40,7 +40,7 @@ class SegmentReplicas:
         self.until("a first record", lambda: self.append(other) == 0)
         fullest = self.servers[0]
         limit = 5000
-        self.until("cluster version 3", lambda: all(
+        self.until("the topic catalogs", lambda: all(
             metric(server, "walrus_segment_replicas_limit") == limit for server in self.servers))
         # After thousands of quick leader changes, librdkafka 2.0 can stay with a former leader.
         fill_with_segments(fullest.kafka, full, lambda: all(

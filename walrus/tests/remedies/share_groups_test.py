@@ -4,9 +4,9 @@ import re
 
 from lib.share_client import ACCEPT, INVALID_RECORD_STATE, REJECT, RENEW, Group, Member
 from lib.waiting import until
-from remedy_case import RemedyCase, SharedClusterCase, main, printed_command, records
+from remedy_case import SharedClusterCase, main, records
 
-UNSUPPORTED_VERSION, GROUP_ID_NOT_FOUND = 35, 69
+GROUP_ID_NOT_FOUND = 69
 
 
 class ShareGroups(SharedClusterCase):
@@ -88,26 +88,6 @@ class ShareGroups(SharedClusterCase):
         self.cli("topics create dlq.jobs -c errors.deadletterqueue.group.enable=true")
         self.expect_no_alert("WalrusDeadLettersFail", during=lambda: until(
             "the dead letter", lambda: group.progress()[0] == 1))
-
-
-class Upgrade(RemedyCase):
-    def test_following_doctor_finishes_the_upgrade_and_enables_share_groups(self):
-        cluster = self.start_cluster(hold_cluster_version=True)
-        group = Group(list(cluster), self.topic_with_record())
-        self.assertEqual(group.heartbeat("member", 0)[0], UNSUPPORTED_VERSION)
-        self.cli("cluster version hold")
-        self.expect_finding("restart these brokers without hold_cluster_version: 1, 2, 3")
-        cluster.roll(hold_cluster_version=None)
-        finding = self.expect_finding("^upgrade: The cluster is held.*`walrus-cli")
-        cluster[3].end()
-        self.expect_finding("broker 3 is marked down")
-        cluster.first.run(printed_command(finding))
-        self.expect_finding("Upgrade or start these brokers: 3")
-        cluster[3].start()
-        self.expect_no_finding()
-        member = Member(group)
-        self.addCleanup(member.disconnect)
-        member.acquire(1)
 
 
 if __name__ == "__main__":

@@ -3,9 +3,13 @@
 import json
 import os
 import subprocess
+import tarfile
+import unittest
+from pathlib import Path
 
 from lib.one_and_three import on_one_and_three, run_tests
-from lib.walrusd_process import PATIENCE_S
+from lib.waiting import until
+from lib.walrusd_process import PATIENCE_S, Walrusd
 
 
 def version(server, *words):
@@ -16,37 +20,43 @@ def version(server, *words):
 
 @on_one_and_three
 class ANewCluster:
-    def test_starts_at_the_highest_version(self):
+    flags = ("--hold-cluster-version",)
+
+    def test_starts_at_the_highest_version_despite_a_hold(self):
         self.topic()
         found = version(self.servers[0])
-        self.assertEqual(found["state"], "current")
         self.assertEqual(found["cluster_version"], found["max_supported_version"])
         self.assertEqual(len(found["brokers"]), self.nodes)
 
 
-@on_one_and_three
-class AHeldCluster:
-    flags = ("--hold-cluster-version",)
+class AHeldBroker(unittest.TestCase):
+    def start(self, release):
+        archive = Path(__file__).resolve().parents[1] / "released" / release / "node-stopped.tar.xz"
+        with tarfile.open(archive) as opened:
+            settings = json.load(opened.extractfile("./manifest.json"))["settings"]
+        server = Walrusd(os.environ["WALRUSD"], *settings, "--hold-cluster-version", found=archive)
+        self.addCleanup(server.close)
+        return server
 
-    def test_rises_when_no_setting_and_no_operator_holds_it(self):
-        self.topic()
-        self.until("the hold", lambda: version(self.servers[0])["state"] == "held")
-        self.assertEqual(version(self.servers[0], "hold")["cluster_version"], 1)
-        for server in self.servers:
-            self.assertEqual(server.end(), 0)
-            server.flags = [flag for flag in server.flags if flag not in self.flags]
-            server.start()
-            server.wait_for_log("the cluster version is 1")
-        self.topic()
-        self.until("all announcements", lambda: all(
-            broker["max_supported_version"] > 1 and not broker["holds"]
-            for broker in version(self.servers[0])["brokers"]))
-        self.assertEqual(version(self.servers[0])["cluster_version"], 1)
+    def test_of_the_previous_release_rises_when_no_setting_and_no_operator_holds_it(self):
+        server = self.start("94b09a5")
+        until("the hold", lambda: version(server)["state"] == "held")
+        self.assertEqual(version(server, "hold")["cluster_version"], 8)
+        self.assertEqual(server.end(), 0)
+        server.flags = server.flags[:-1]
+        server.start()
+        until("the announcement", lambda: all(
+            broker["max_supported_version"] > 8 and not broker["holds"]
+            for broker in version(server)["brokers"]))
+        self.assertEqual(version(server)["cluster_version"], 8)
 
-        self.assertFalse(version(self.servers[0], "release")["held"])
-        for server in self.servers:
-            server.wait_for_log("the cluster version was raised from 1")
-            self.assertEqual(version(server)["state"], "current")
+        self.assertFalse(version(server, "release")["held"])
+        server.wait_for_log("the cluster version was raised from 8")
+        self.assertEqual(version(server)["state"], "current")
+
+    def test_of_an_older_release_is_converted_before_it_is_ready(self):
+        found = version(self.start("3a9baba"))
+        self.assertEqual(found["cluster_version"], found["max_supported_version"])
 
 
 if __name__ == "__main__":

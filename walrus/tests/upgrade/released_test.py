@@ -126,11 +126,11 @@ class Released(unittest.TestCase):
 
     maxDiff = None
 
-    def open_whole(self, archive: Path, *flags: str) -> None:
+    def open_whole(self, archive: Path, *flags: str, missing: int = 0) -> None:
         self.manifest = manifest_of(archive)
         if self.manifest["kind"] == "engine":
             return self.check_log(archive)
-        self.start(archive, *flags)
+        self.start(archive, *flags, missing=missing)
         self.check()
 
     def check(self) -> None:
@@ -152,12 +152,12 @@ class Released(unittest.TestCase):
         for server in self.servers:
             self.assertEqual(server.end(signal.SIGTERM), 0, server.log())
 
-    def start(self, archive: Path, *flags: str) -> None:
+    def start(self, archive: Path, *flags: str, missing: int = 0) -> None:
         settings = [*self.manifest["settings"], *flags]
         # Nodes look for each other where they were.  Who has the port below may use those ports.
         ports = self.manifest.get("raft_ports", [])
         flags = [[f"--node-id={node}", f"--raft-port={port}", TOLERATE_PAUSES, *settings]
-                 for node, port in enumerate(ports, start=1)] or [settings]
+                 for node, port in enumerate(ports, start=1) if node != missing] or [settings]
         if ports:
             self.addCleanup(bind_when_free(min(ports) - 1).close)
             for port in ports:
@@ -302,6 +302,8 @@ for found in sorted(ARCHIVES.glob("*/*.tar.xz")):
                 lambda self, archive=found: self.open_whole(
                     archive, "--bootstrap", f"--raft-port={free_port()}"))
 
+Released.test_3a9baba_cluster_without_one_broker = lambda self: self.open_whole(
+    ARCHIVES / "3a9baba" / "cluster.tar.xz", missing=3)
 Released.test_1631aec_on_other_nodes = lambda self: self.outlive(
     ARCHIVES / "1631aec" / "node-stopped.tar.xz")
 

@@ -16,17 +16,18 @@ import urllib.error
 from confluent_kafka import (OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer,
                              TopicPartition)
 
-from lib.filling import FULL_PARTITIONS, fill_with_segments
-from lib.kafka_wire import Wire
+from lib.kafka_wire import Wire, batch
 from lib.one_and_three import SMALL, TOLERATE_PAUSES, start_cluster
 from lib.partition_requests import alter_configs, describe_configs
 from lib.ports import free_port
+from lib.share_client import Group, Member
 from lib.waiting import until
 from lib.walrusd_process import PATIENCE_S, Walrusd
 
 PREVIOUS = os.environ.get("WALRUSD_PREVIOUS", "")
 PAUSE_S = float(os.environ.get("WALRUS_UPGRADE_PAUSE_S", "0"))
 PARTITIONS = 6
+HOLD = "--hold-cluster-version"
 SKIPPED = 77
 
 
@@ -160,14 +161,6 @@ def version(server):
     return json.loads(server.get("/v1/cluster/version"))
 
 
-def previous_version(server: Walrusd) -> int:
-    """Returns the cluster version of a broker of the previous release."""
-    try:
-        return version(server)["max_supported_version"]
-    except urllib.error.HTTPError:
-        return 1  # The release has no cluster versions.
-
-
 def read_all(bootstrap, topic, partitions):
     consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": "check",
                          "enable.partition.eof": True, "log_level": 0})
@@ -231,7 +224,7 @@ class RollingUpgrade(unittest.TestCase):
 
     def test_the_cluster_version_rises_after_the_last_broker_and_ends_rollbacks(self):
         first = self.servers[0]
-        before = previous_version(first)
+        before = version(first)["cluster_version"]
         for node_id in (1, 2):
             self.restart(node_id, os.environ["WALRUSD"])
             self.assertEqual((version(first)["cluster_version"], version(first)["state"]),
@@ -285,23 +278,86 @@ class PreviousRelease(unittest.TestCase):
                       f"--join=127.0.0.1:{port}", *SMALL)
         self.addCleanup(new.close)
         until("the new broker to be ready", lambda: is_ready(new))
-        self.assertEqual(version(new)["cluster_version"], previous_version(old))
+        self.assertEqual(version(new)["cluster_version"], version(old)["max_supported_version"])
 
-    def test_a_directory_on_which_it_exited_at_its_replica_limit_opens(self):
-        server = Walrusd(PREVIOUS, "--ring-size-bytes=1MiB", "--log-file-bytes=1MiB")
-        self.addCleanup(server.close)
-        until("the broker to be ready", lambda: is_ready(server))
-        if previous_version(server) > 1:
-            self.skipTest("only releases without cluster versions exit at the limit")
-        stored = fill_with_segments(server.kafka, "full", lambda: server.process.poll() is not None)
-        self.assertNotEqual(server.wait(), 0)
-        self.assertIn("topics already", server.log())
+    def start_three(self, *flags):
+        servers = start_cluster(PREVIOUS, 3, TOLERATE_PAUSES, *flags)
+        for server in servers:
+            self.addCleanup(server.close)
+        return servers
 
-        server.program = os.environ["WALRUSD"]
-        server.start()
-        self.assertGreaterEqual(len(read_all(server.kafka, "full", FULL_PARTITIONS)), stored)
-        cli(server, "topics", "delete", "full")
-        self.assertEqual(server.end(), 0)
+    @staticmethod
+    def install(server, program, *flags, wait=True):
+        server.end()
+        server.program = program
+        server.flags = [*(flag for flag in server.flags if flag != HOLD), *flags]
+        server.start(wait)
+
+    def test_following_doctor_finishes_an_upgrade(self):
+        first, second, third = self.start_three()
+
+        def expect_finding(text):
+            until(text, lambda: text in subprocess.run(
+                [os.environ["WALRUS_CLI"], "doctor"], env=first.cli_environment(), text=True,
+                capture_output=True, timeout=2 * PATIENCE_S, check=False).stdout, interval_s=0.1)
+
+        self.install(first, os.environ["WALRUSD"], HOLD)
+        self.install(second, os.environ["WALRUSD"])
+        cli(first, "cluster", "version", "hold")
+        expect_finding("restart these brokers without hold_cluster_version: 1.")
+        self.install(first, os.environ["WALRUSD"])
+        expect_finding("run `walrus-cli cluster version release`")
+        cli(first, "cluster", "version", "release")
+        expect_finding("Upgrade or start these brokers: 3")
+        self.install(third, os.environ["WALRUSD"])
+        until("the version to rise", lambda: version(first)["state"] == "current")
+
+    def test_a_cluster_below_version_8_is_upgraded_only_with_a_majority(self):
+        first, second, third = self.start_three(HOLD)
+        self.assertEqual(version(first)["cluster_version"], 1)
+        with Wire(first.kafka) as client:
+            self.assertEqual(client.create_topic("t", 1), (0, None))
+            leader = client.leader("t")
+        with Wire(leader) as client:
+            until("a record", lambda: client.produce("t", batch(b"kept"))[0] == 0)
+
+        self.install(first, os.environ["WALRUSD"], wait=False)
+        first.wait_for_log("cannot work with broker 2", "version 1", "stop all brokers")
+        second.wait_for_log("broker 1", "run compatible releases")
+        self.install(first, PREVIOUS, HOLD)
+
+        for server in (first, second):
+            server.end()
+        for server in (first, second):
+            self.install(server, os.environ["WALRUSD"], wait=False)
+        for server in (first, second):
+            server.wait_until_ready()
+        first.wait_for_log("cannot work with broker 3", "install this release on that broker")
+        self.assertEqual(version(first)["state"], "current")
+        self.assertEqual(version(third)["cluster_version"], 1)
+
+        self.install(third, os.environ["WALRUSD"])
+        self.assertEqual(read_all(third.kafka, "t", 1), [b"kept"])
+
+    def test_a_target_without_share_groups_is_rejected_before_anything_is_restored(self):
+        source = Walrusd(os.environ["WALRUSD"], *SMALL)
+        self.addCleanup(source.close)
+        target = Walrusd(PREVIOUS, *SMALL, "--bootstrap", "--raft-port=0", HOLD)
+        self.addCleanup(target.close)
+        with Wire(source.kafka) as client:
+            self.assertEqual(client.create_topic("t", 1, {}), (0, None))
+            until("a record", lambda: client.produce("t", batch(b"task"))[0] == 0)
+        member = Member(Group([source], "t"))
+        self.addCleanup(member.disconnect)
+        member.acquire(1)
+        backup = str(source.directory / "backup")
+        cli(source, "backup", backup)
+
+        with self.assertRaises(subprocess.CalledProcessError):
+            cli(target, "restore", backup)
+        self.assertEqual(json.loads(cli(target, "-o", "json", "topics", "list")), [])
+        self.assertIn("does not support share groups",
+                      cli(target, "-o", "json", "restore", backup, "--allow-incomplete"))
 
 
 if __name__ == "__main__":
