@@ -39,8 +39,8 @@ protected:
         world_.broker_options.topic_defaults = {{"retention.ms", "1"}};
         world_.make(3);
         cluster::TopicConfig config = old_config({{"segment.index.bytes", "1048576"}});
-        while (cluster::fault_of(config) == nullptr) config.settings["/x"] += 'x';
-        config.settings["/x"].pop_back();
+        while (cluster::fault_of(config) == nullptr) config.settings["x"] += 'x';
+        config.settings["x"].pop_back();
         add_partition("t", config);
         world_.run_for(5'000);
         ASSERT_FALSE(is_converted());

@@ -83,7 +83,7 @@ TEST_F(VersionUpgradeTest, ANewClusterHasTheHighestVersionBeforeItsFirstBrokerIs
     EXPECT_LT(state_at(1).entry_version, members_[1].state().node(1)->version);
 }
 
-TEST_F(VersionUpgradeTest, AMajorityConvertsOlderDataBeforeAnyBrokerRegisters) {
+TEST_F(VersionUpgradeTest, AMajorityConvertsOlderDataDespiteAHold) {
     members_.defaults().hold_cluster_version = true;
     ASSERT_TRUE(members_.make_cluster({1, 2, 3}));
     const cluster::NodeId gone = stop_at_version_6();
@@ -94,12 +94,13 @@ TEST_F(VersionUpgradeTest, AMajorityConvertsOlderDataBeforeAnyBrokerRegisters) {
     EXPECT_EQ(required_by_file(first), 6U) << "a single broker can still be rolled back";
 
     ASSERT_TRUE(members_.start(second));
-    const auto registration = [&] { return members_[first].state().node(first); };
+    ASSERT_TRUE(members_.run_until([&] { return state_at(first).held; }));
+    EXPECT_EQ(state_at(first).current, 6U);
+    EXPECT_EQ(members_[first].controller(), cluster::kNobody);
     ASSERT_TRUE(
-        members_.run_until([&] { return registration()->boot == members_[first].self().boot; }));
+        members_.run_until([&] { return members_[first].controller() != cluster::kNobody; }));
     EXPECT_EQ(state_at(first).current, cluster::kMaxClusterVersion);
     EXPECT_TRUE(state_at(first).held);
-    EXPECT_LT(state_at(first).entry_version, registration()->version);
     for (const cluster::NodeId id : {first, second})
         EXPECT_EQ(required_by_file(id), cluster::kMaxClusterVersion);
 

@@ -48,13 +48,12 @@ TEST_F(OldSegments, AreRetiredExceptTheOneWithTheNewestProducers) {
 
 TEST_F(OldSegments, AreCopiedToANewBrokerAndRetiredAgain) {
     nodes_.start(2);
-    nodes_.node(2).step({1, 2, CopyRequest{{topic_, 1}}});
+    TopicConfig config = nodes_.state().topic(topic_)->config;
+    config.replication_factor = 2;
+    nodes_.apply(UpdateTopic{topic_, nodes_.state().topic(topic_)->version, config});
     nodes_.run(200);
     EXPECT_TRUE(nodes_.node(2).holds_complete({topic_, 1}));
-    EXPECT_TRUE(is_retired(1)) << "DBG " << nodes_.state().segment({topic_, 1})->replicas.size()
-                               << nodes_.state().segment({topic_, 1})->has_replica(1)
-                               << (nodes_.node(1).replica({topic_, 1}) != nullptr)
-                               << (nodes_.node(2).replica({topic_, 1}) != nullptr);
+    EXPECT_TRUE(is_retired(1));
 }
 
 TEST_F(OldSegments, AreRemovedByRetentionAndWithTheirPartition) {

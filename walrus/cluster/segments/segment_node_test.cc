@@ -547,6 +547,8 @@ TEST(SegmentNode, ARejectedSealRestartsInANewEpoch) {
     const TopicId topic = nodes.create_topic(2);
     const SegmentKey key{topic, 1};
     ASSERT_EQ(outcome(nodes, nodes.append(topic, "a")), AppendOutcome::kCommitted);
+    nodes.node(1).set_controller(false);
+    nodes.node(3).set_controller(true);
     // Both survivors respond to the fence request, but the seal is rejected, because its first
     // replica is marked as down just before.
     Seal rejected;
@@ -565,7 +567,7 @@ TEST(SegmentNode, ARejectedSealRestartsInANewEpoch) {
     ASSERT_EQ(rejected.holders, (std::vector{copy_on(1), copy_on(3)}));
     ASSERT_EQ(nodes.state().segment(key)->state, SegmentState::kSealing);
 
-    nodes.stop(3);
+    nodes.stop(1);
     nodes.start(2);
     nodes.run(300);
     ASSERT_EQ(nodes.state().segment(key)->state, SegmentState::kSealed);
