@@ -10,11 +10,12 @@
 #     --also      these steps too
 #     --no-setup  install nothing, except the other systems that a step tests
 #     --list      print the steps instead of running them
-#     --slice-deadline SECONDS
-#                 stop the step slice when the whole run has lasted this long.  The slice is then
-#                 reported as stopped, and fails the run only if one of its tests has failed.
-# The default steps are layers, tidy, lint, self-tests, format, gate, sim and spec.  gate runs the
-# tests of the optimised build, and adds the step sim for its simulations.  CI adds these:
+#     --deadline SECONDS
+#                 when the run has lasted this long, stop the current step and skip the remaining
+#                 ones.  They fail the run only if they have already shown a failure.
+# The default steps are layers, tidy, lint, self-tests, format, gate, sim and spec.  They come
+# first, and no deadline applies to them.  gate runs the tests of the optimised build, and adds the
+# step sim for its simulations.  CI adds these:
 #     slow          the tests that gate leaves out: the harness on real systems, released data,
 #                   the manual's remedies and benchmarks.  It adds the step long-sim.
 #     long-sim      exhaustive searches, and a long simulation
@@ -46,10 +47,10 @@
 # Examples:
 #   scripts/check.sh --only gate,slow,faults
 #   scripts/check.sh --full --list
-# While tests wait, later steps are built at idle priority.  Simulations and model checks also run
-# that way while fault scenarios wait.  Logs are kept in build/check/.  The last line is "N passed,
-# N failed": tests, and steps that failed without running any.  The exit code is 0 only when
-# nothing failed.
+# After the default steps, later steps are built at idle priority while tests wait.  long-sim and
+# spec-full also run that way while fault scenarios wait.  Logs are kept in build/check/.  The last
+# line is "N passed, N failed": tests, and steps that failed without running any.  The exit code is
+# 0 only when nothing failed.
 set -euo pipefail
 script=$(realpath "${BASH_SOURCE[0]}")
 cd "${script%/*}/.."
@@ -58,9 +59,11 @@ cd "${script%/*}/.."
 previous_release=94b09a55
 
 rules=(layers tidy lint self-tests format)
-# The steps always run in this order, so the computing steps overlap with those that mostly wait.
-unsliced_steps=("${rules[@]}" gate slow faults rare-faults java object-store upgrade sim long-sim
-    spec sanitized threads clang-tidy)
+default_steps=("${rules[@]}" gate sim spec)
+# The steps always run in this order.  Those with long builds come last, so that they are built
+# while the others wait, and a deadline costs few steps.
+unsliced_steps=("${default_steps[@]}" slow faults rare-faults java object-store upgrade long-sim
+    sanitized threads clang-tidy)
 # The scenarios come first, so that the other steps are built while they wait.
 sliced_steps=(gray gray-full gray-kafka scenarios partitions mutants known-losses stores
     differential kafka-suite clients migration kubernetes spec-full dev-programs dev-scripts tsan
@@ -112,12 +115,12 @@ expand_steps() {
 }
 mapfile -t slices < <(expand_steps "${sliced_steps[@]}")
 
-steps=("${rules[@]}" gate sim spec)
+steps=("${default_steps[@]}")
 all_steps=("${unsliced_steps[@]}" "${sliced_steps[@]}")
 resumes=false
 setup=true
 lists=false
-slice_deadline_s=
+deadline_s=
 while [[ $# -gt 0 ]]; do
     option=$1
     shift
@@ -137,10 +140,10 @@ while [[ $# -gt 0 ]]; do
             ;;
         --no-setup) setup=false ;;
         --list) lists=true ;;
-        --slice-deadline)
-            slice_deadline_s=${1:-}
-            if [[ ! $slice_deadline_s =~ ^[1-9][0-9]{0,8}$ ]]; then
-                echo "check.sh: $option needs a number of seconds, not '$slice_deadline_s'" >&2
+        --deadline)
+            deadline_s=${1:-}
+            if [[ ! $deadline_s =~ ^[1-9][0-9]{0,8}$ ]]; then
+                echo "check.sh: $option needs a number of seconds, not '$deadline_s'" >&2
                 exit 2
             fi
             shift
@@ -155,10 +158,6 @@ while [[ $# -gt 0 ]]; do
             ;;
     esac
 done
-stoppable_step=
-if [[ -n $slice_deadline_s && " ${steps[*]} " == *" slice "* ]]; then
-    stoppable_step=$(expand_steps slice)
-fi
 mapfile -t steps < <(printf '%s\n' "${unsliced_steps[@]}" dev "${slices[@]}" |
     grep -Fx "$(expand_steps "${steps[@]}")")
 
@@ -333,18 +332,22 @@ prepare() {
     esac
 }
 
+is_default() { [[ " ${default_steps[*]} " == *" $1 "* ]]; }
 is_computing() { [[ $computing_steps == *" ${1%.*} "* ]]; }
 
 # Prints the steps that are prepared in the background.  A computing step is one of them only if it
 # can run beside fault scenarios, because other load on the host would starve it at idle priority.
 plan_background() {
-    local name follows_scenarios=false
+    local name is_first=true follows_scenarios=false
     for name in "${steps[@]}"; do
-        if is_computing "$name"; then
+        if is_default "$name"; then
+            continue
+        elif is_computing "$name"; then
             if $follows_scenarios; then echo "$name"; fi
-        elif [[ $name != "${steps[0]}" && $building_steps == *" ${name%.*} "* ]]; then
+        elif ! $is_first && [[ $building_steps == *" ${name%.*} "* ]]; then
             echo "$name"
         fi
+        is_first=false
         [[ -z ${suites[${name%.*}]:-} ]] || follows_scenarios=true
     done
 }
@@ -354,7 +357,7 @@ prepare_all() {
     local name self=$BASHPID before
     chrt --idle --pid 0 "$self" || renice 19 "$self" || true
     for name in "${background_steps[@]}"; do
-        # The first step builds for itself, and two builds must not share a directory.
+        # The default steps have the host to themselves, and the next step builds for itself.
         while [[ ! -f $prepared/started ]] && kill -0 $$; do sleep 1; done
         # Beside other tests, a computing step would get no CPU time, and its tests would time out.
         while is_computing "$name" && [[ ! -f $prepared/waiting ]] && kill -0 $$; do sleep 1; done
@@ -376,7 +379,8 @@ start_preparing() {
         prepare_all </dev/null >"$logs/prepare.log" 2>&1 &
         echo $!
     )
-    trap '[[ -f $prepared/all ]] || kill -- "-$preparer" 2>/dev/null' EXIT
+    # A subshell also runs this trap if it is killed just after its start.
+    trap '[[ $BASHPID != "$$" || -f $prepared/all ]] || kill -- "-$preparer" 2>/dev/null' EXIT
 }
 
 await_prepared() {
@@ -402,7 +406,7 @@ run_step() {
     else
         building finish_preparing "$1" || code=$?
     fi
-    touch "$prepared/started"
+    is_default "$1" || touch "$prepared/started"
     ((code == 0)) || return "$code"
     case ${1%.*} in
         layers) scripts/check_layers.py ;;
@@ -477,6 +481,13 @@ run_step() {
     esac
 }
 
+# Succeeds if the deadline applies to a step.  A computing step that has passed in the background
+# only has to print its log.
+has_deadline() {
+    if [[ -z $deadline_s ]] || is_default "$1"; then return 1; fi
+    ! is_computing "$1" || [[ ! -f $prepared/$1.ok ]]
+}
+
 # Succeeds if the files are exactly those of the commit at which this run began.
 is_clean() {
     [[ $(git rev-parse HEAD 2>/dev/null) == "$commit" && -z $(git status --porcelain) ]]
@@ -513,7 +524,7 @@ if ! $setup || step setup scripts/setup.sh; then
     for name in "${steps[@]}"; do
         if $began_clean; then rm -f "$passed_steps/$name"; fi
         command=(run_step "$name")
-        [[ $name != "$stoppable_step" ]] || command=(run_until "$slice_deadline_s" "${command[@]}")
+        if has_deadline "$name"; then command=(run_until "$deadline_s" "$name" "${command[@]}"); fi
         # A skipped step or a scenario without a verdict is no failure, but --full must try again.
         if step "$name" "${command[@]}" && $began_clean && is_clean &&
             ((step_passed > 0 || step_skipped == 0)) &&

@@ -149,7 +149,7 @@ class Coverage(InClone):
 
     def test_the_steps_gate_and_slow_include_their_simulations(self):
         self.assertEqual(list(self.steps("scripts/check.sh", "--only", "slow,gate")),
-                         ["gate", "slow", "sim", "long-sim"])
+                         ["gate", "sim", "slow", "long-sim"])
 
     def test_the_parts_hold_each_program_once(self):
         for count in range(12):
@@ -192,7 +192,7 @@ class Results(InClone):
 
     def test_a_failure_in_the_background_fails_its_step(self):
         self.script("scripts/build_release.sh", "echo the release does not compile; false")
-        for steps in ("layers,upgrade", "upgrade"):
+        for steps in ("faults,upgrade", "upgrade"):
             output = self.check(steps, code=1)
             self.assertIn("the release does not compile", output)
             self.assertRegex(output, r"(?m)^upgrade +FAILED")
@@ -200,69 +200,34 @@ class Results(InClone):
     def run_simulations(self, steps, scenarios, simulations, code=0):
         """Runs the steps with these commands in place of the fault scenarios and of CTest."""
         self.script("cmake", "true")
+        (self.clone / "build/gate/walrus/simulator").mkdir(parents=True, exist_ok=True)
+        self.script("build/gate/walrus/simulator/walrus_sim_segments_test", "true")
         self.script("scripts/checks/suite.py", scenarios)
         self.script("ctest", f'case "$*" in *--show-only*) ;; *) {simulations} ;; esac')
-        return self.command("env", f"PATH={self.clone}:/usr/bin:/bin", "scripts/check.sh",
-                            "--no-setup", "--only", steps, code=code)
+        return self.command("env", f"PATH={self.home}:{self.clone}:/usr/bin:/bin",
+                            "scripts/check.sh", "--no-setup", "--only", steps, code=code)
 
     def test_simulations_run_while_scenarios_wait_and_keep_their_own_result(self):
         # The scenarios end only after the simulations have run.
         scenarios = "timeout 600 sh -c 'until test -e ran; do sleep 0.1; done' && rm ran"
         junit = """echo '<testsuite tests="7" failures="0" disabled="0" skipped="0"/>' """
-        output = self.run_simulations("sim,faults", scenarios,
-                                      f"{junit} >build/sim/junit.xml; touch ran")
-        self.assertRegex(output, r"(?m)^faults +ok.*\nsim +ok( +\d+){3} +7 ")
-        output = self.run_simulations("sim,faults", scenarios,
+        output = self.run_simulations("long-sim,faults", scenarios,
+                                      f"{junit} >build/long-sim/junit.xml; touch ran")
+        self.assertRegex(output, r"(?m)^faults +ok.*\nlong-sim +ok( +\d+){3} +7 ")
+        output = self.run_simulations("long-sim,faults", scenarios,
                                       "echo a record was lost; touch ran; false", code=1)
-        self.assertRegex(output, r"(?s)a record was lost.*\nfaults +ok.*\nsim +FAILED")
+        self.assertRegex(output, r"(?s)a record was lost.*\nfaults +ok.*\nlong-sim +FAILED")
 
     def test_simulations_run_if_the_scenarios_could_not_be_built(self):
-        self.script("cmake", 'case "$*" in *--target*) false ;; esac')
-        self.script("ctest", "true")
-        output = self.command("env", f"PATH={self.clone}:/usr/bin:/bin", "scripts/check.sh",
-                              "--no-setup", "--only", "faults,sim", code=1)
-        self.assertRegex(output, r"(?m)^faults +FAILED.*\nsim +ok")
+        self.script("../cmake", 'case "$*" in *--target*) false ;; esac')
+        output = self.run_simulations("faults,long-sim", "true", "true", code=1)
+        self.assertRegex(output, r"(?m)^faults +FAILED.*\nlong-sim +ok")
 
     def test_without_scenarios_the_simulations_keep_their_priority(self):
-        self.run_simulations("layers,sim", "false", 'chrt -p $$ >../policy')
+        self.run_simulations("layers,long-sim", "false", 'chrt -p $$ >../policy')
         own = subprocess.run(["chrt", "-p", str(os.getpid())], capture_output=True, text=True)
         self.assertEqual(re.findall(r"SCHED_\w+", (self.home / "policy").read_text()),
                          re.findall(r"SCHED_\w+", own.stdout))
-
-    def run_slice(self, test, deadline_s, code, steps="slice", build="true"):
-        """Runs the step fuzz as CI's slice, with these commands in place of CTest and CMake."""
-        index = list(self.full()).index("fuzz") - list(self.full()).index("gray")
-        self.script("git", f'test "$1" = status || echo {index:012x}')
-        self.script("cmake", build)
-        self.script("ctest", test)
-        return self.command("env", f"PATH={self.clone}:/usr/bin:/bin", "scripts/check.sh",
-                            "--no-setup", "--only", steps, "--slice-deadline", str(deadline_s),
-                            code=code)
-
-    def test_a_slice_that_reaches_its_deadline_is_stopped_and_does_not_count_as_passed(self):
-        output = self.run_slice("exec tail -f /dev/null", 1, code=0)
-        self.assertRegex(output, r"(?m)^fuzz +stopped")
-        self.assertIn("scripts/check.sh --only fuzz", output)
-        self.assertEqual(list(self.home.glob(".cache/walrus/passed/*/*")), [])
-
-    def test_a_slice_that_ends_before_its_deadline_keeps_its_result(self):
-        self.assertRegex(self.run_slice("true", 600, code=0), r"(?m)^fuzz +ok")
-        self.assertEqual(len(list(self.home.glob(".cache/walrus/passed/*/fuzz"))), 1)
-        self.assertRegex(self.run_slice("false", 600, code=1), r"(?m)^fuzz +FAILED")
-
-    def test_a_failure_before_the_deadline_fails_a_stopped_slice(self):
-        # The step is stopped as soon as it has printed its failure.
-        self.script("sleep", "until grep -qs Failed build/check/fuzz.log; do :; done")
-        output = self.run_slice("echo 'Test #1: a ***Failed'; exec tail -f /dev/null", 1, code=1)
-        self.assertRegex(output, r"(?m)^fuzz +FAILED")
-
-    def test_a_failure_in_the_background_fails_a_stopped_slice(self):
-        # The wait for the deadline ends as soon as the background work has printed its failure.
-        self.script("sleep", 'test "$1" != 0.2 || '
-                             "until grep -qs FAILED build/check/prepared/fuzz.log; do :; done")
-        output = self.run_slice("true", 1, code=1, steps="layers,slice",
-                                build="echo 'FAILED: a.o'; exec tail -f /dev/null")
-        self.assertRegex(output, r"(?s)FAILED: a.o.*\nfuzz +FAILED")
 
     def suite(self, rows, harness_code, *options, code):
         self.script("harness", f"printf '{rows}'; exit {harness_code}")
@@ -308,3 +273,95 @@ class Results(InClone):
         rows, options = r"\nscenario exit code\na 21\nb 11\n", ("--timed", "--limits-may-be-missed")
         self.assertIn("2 passed", self.suite("b / x: inconclusive" + rows, 21, *options, code=0))
         self.suite(r"a / x: inconclusive\nb / x: invalid" + rows, 21, *options, code=1)
+
+
+class Deadline(InClone):
+    """Runs .ci/run with a manual clock, which the file `late` sets to 89 minutes."""
+
+    HANG_LATE = "touch late; exec tail -f /dev/null"
+
+    def setUp(self):
+        super().setUp()
+        self.script("clock", """set -T; trap '[[ ! -e late ]] || SECONDS=5340' DEBUG""")
+        (self.clone / ".gitignore").write_text("*\n")
+        for stub in ("cmake", "ctest", "scripts/spec.sh", "scripts/checks/suite.py"):
+            self.script(stub, "true")
+        self.script("scripts/build_release.sh", "true")
+        (self.clone / "build/gate/walrus/simulator").mkdir(parents=True)
+        self.script("build/gate/walrus/simulator/walrus_sim_segments_test", "true")
+
+    def ci(self, steps, code=0):
+        """Returns the result of each step, and the output."""
+        self.commit()
+        output = self.command("env", f"PATH={self.clone}:/usr/bin:/bin", "BASH_ENV=./clock", "bash",
+                              ".ci/run", "--no-setup", "--only", steps, code=code)
+        return dict(re.findall(r"(?m)^(\S+) +(\w+)(?: +\d+){6}$", output)), output
+
+    def scenarios_hang_after(self, condition):
+        self.script("scripts/checks/suite.py",
+                    f"timeout 600 sh -c 'until {condition}; do sleep 0.1; done'; {self.HANG_LATE}")
+
+    def test_ci_begins_with_the_default_steps(self):
+        default = list(self.steps("scripts/check.sh"))
+        self.assertEqual(list(self.steps("bash", ".ci/run"))[:len(default)], default)
+
+    def test_the_default_steps_run_alone_and_however_late_it_is(self):
+        self.script("scripts/check_layers.py", "touch late")
+        self.script("scripts/build_release.sh", "touch built")
+        results, _ = self.ci("layers,gate,spec,faults,upgrade")
+        self.assertEqual(results, {"layers": "ok", "gate": "ok", "sim": "ok", "spec": "ok",
+                                   "faults": "skipped", "upgrade": "skipped"})
+        self.assertFalse((self.clone / "build/check/prepared/started").exists())
+        self.assertFalse((self.clone / "built").exists())
+
+    def test_steps_that_end_in_time_keep_their_results(self):
+        self.script("scripts/checks/suite.py", 'case "$2" in */quick.toml) false ;; esac')
+        results, output = self.ci("faults,rare-faults,upgrade", code=1)
+        self.assertEqual(results, {"faults": "FAILED", "rare-faults": "ok", "upgrade": "ok"})
+        self.assertNotIn("deadline", output)
+        self.assertEqual({"faults", "rare-faults", "upgrade"} & set(self.full()), {"faults"})
+
+    def test_unfinished_steps_are_named_and_their_processes_end(self):
+        # The lock is free once the background build has ended.
+        self.script("scripts/build_release.sh", "exec flock lock tail -f /dev/null")
+        self.scenarios_hang_after("! flock -n lock true")
+        results, output = self.ci("layers,faults,rare-faults,upgrade")
+        self.assertEqual(results, {"layers": "ok", "faults": "stopped", "rare-faults": "skipped",
+                                   "upgrade": "skipped"})
+        self.assertRegex(output, r"WALRUS_SEED=\d+ scripts/check.sh --only "
+                                 r"faults,rare-faults,upgrade\n\n0 passed, 0 failed\n$")
+        self.assertEqual(set(results) - set(self.full()), {"layers"})
+        self.command("flock", "--timeout", "600", "lock", "true")
+
+    def test_a_failure_before_the_stop_fails_the_run(self):
+        for step, line, result in (("faults", "1/2 Test #1: a ***Failed", "FAILED"),
+                                   ("faults", "[  FAILED  ] A.B", "FAILED"),
+                                   ("faults", "a.cc:1:2: error: too long", "FAILED"),
+                                   ("faults", "a / walrus: safety violation", "FAILED"),
+                                   ("faults", "a / walrus: liveness violation", "FAILED"),
+                                   ("gray-kafka.1", "a / kafka: liveness violation", "stopped")):
+            with self.subTest(line=line):
+                (self.clone / "late").unlink(missing_ok=True)
+                self.script("scripts/setup.sh", "mkdir -p build/kafka; touch build/kafka/pom.xml")
+                self.script("scripts/checks/suite.py", f"echo '{line}'; {self.HANG_LATE}")
+                self.assertEqual(self.ci(step, code=int(result == "FAILED"))[0], {step: result})
+
+    def test_a_failure_that_the_stop_causes_does_not_count(self):
+        self.script("scripts/checks/suite.py", "trap 'echo FAILED: a; echo Tests: 0 passed, 1 "
+                    "failed, 0 skipped; exit 1' TERM\ntouch late; while sleep 0.1; do :; done")
+        self.assertEqual(self.ci("faults")[0], {"faults": "stopped"})
+        self.assertIn("FAILED: a", (self.clone / "build/check/faults.log").read_text())
+
+    def test_a_failure_in_the_background_fails_a_stopped_step(self):
+        self.script("scripts/build_release.sh", "echo 'FAILED: a.o'; timeout 600 sh -c 'until test "
+                    f"-e build/check/upgrade.log; do sleep 0.1; done'; {self.HANG_LATE}")
+        results, output = self.ci("faults,upgrade", code=1)
+        self.assertEqual(results, {"faults": "ok", "upgrade": "FAILED"})
+        self.assertIn("upgrade: FAILED: a.o", output)
+
+    def test_work_that_has_ended_in_the_background_keeps_its_result(self):
+        self.script("scripts/build_release.sh", "echo the release does not compile; false")
+        self.scenarios_hang_after("test -e build/check/prepared/all")
+        results, output = self.ci("faults,upgrade,long-sim", code=1)
+        self.assertEqual(results, {"faults": "stopped", "upgrade": "FAILED", "long-sim": "ok"})
+        self.assertIn("upgrade: the release does not compile", output)

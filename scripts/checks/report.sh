@@ -11,6 +11,8 @@ passed=0
 failed=0
 total_cpu_s=0
 remarks=()
+# The steps that the deadline has stopped or skipped.
+unfinished=()
 
 # Prints how far a step is, from the last counter of Ninja or CTest in its log.
 progress_of() {
@@ -47,23 +49,33 @@ failures_in() {
         tail -n 12
 }
 
-# run_until SECONDS COMMAND...: runs the command of a step, and stops all its processes once this
-# script has run for that long.  It then sets step_stopped.
+# run_until SECONDS STEP COMMAND...: runs the command of a step, unless this script has run for that
+# long, and stops all its processes at that time.  If the step is skipped or stopped, this function
+# fails, and sets step_unfinished unless the step has shown a failure.
 run_until() {
-    local job code=0 waited_s=0
+    local job code=0 waited_s=0 is_late=false
+    if ((SECONDS >= $1)); then
+        shows_failure "$2" || step_unfinished=skipped
+        [[ ! -f $prepared/$2.log ]] || cat "$prepared/$2.log"
+        return 1
+    fi
     echo 0 0 >"$logs/counts"
     set -m
     (
         trap 'echo "$step_build_s $step_skipped" >"$logs/counts"' EXIT
-        "${@:2}"
+        "${@:3}"
     ) </dev/null &
     job=$!
     set +m
     # The job has its own process group, so Ctrl-C does not reach it.
     trap 'kill -- "-$job"; exit 130' INT TERM HUP
     while sleep 0.2 && ((SECONDS < $1)) && kill -0 "$job" 2>/dev/null; do :; done
-    if kill -- "-$job" 2>/dev/null && ((SECONDS >= $1)); then
-        step_stopped=true
+    if ((SECONDS >= $1)) && kill -0 "$job" 2>/dev/null; then
+        is_late=true
+        # The signal makes tests fail, so only the output up to this point counts.
+        shows_failure "$2" || step_unfinished=stopped
+    fi
+    if kill -- "-$job" 2>/dev/null && $is_late; then
         # The harness needs a moment to remove its mounts and network namespaces.
         while ((waited_s++ < 20)) && pgrep -g "$job" -r D,R,S,T >/dev/null; do sleep 1; done
         kill -KILL -- "-$job" 2>/dev/null
@@ -71,13 +83,22 @@ run_until() {
     wait "$job" || code=$?
     trap - INT TERM HUP
     read -r step_build_s step_skipped <"$logs/counts"
-    return "$code"
+    $is_late || return "$code"
+    # A step prints the log of its background work only after that work has ended.
+    [[ ! -f $prepared/$2.log || -f $prepared/$2 ]] || cat "$prepared/$2.log" >>"$logs/$2.log"
+    return 1
 }
 
-# Succeeds if the log of a stopped step shows a failure, although it lacks the closing summary.
+# Succeeds if an unfinished step or its background work has failed.  The logs lack their summaries,
+# so this matches the lines that CTest, GoogleTest, Ninja, clang-tidy and our scripts print at once.
 shows_failure() {
-    grep -qE -e '\*\*\*(Failed|Exception|Timeout|Not Run)|^FAILED|^(ERROR|FAIL): ' \
-        -e ': (safety violation|FAILS)$' "$1"
+    local violations='safety|liveness'
+    # Kafka may miss the recovery limits.
+    [[ $1 != gray-kafka.* ]] || violations=safety
+    [[ -f $prepared/$1 && ! -f $prepared/$1.ok ]] ||
+        grep -qsE -e '\*\*\*(Failed|Exception|Timeout|Not Run)|^(\[  )?FAILED|^(ERROR|FAIL): ' \
+            -e "^[^ ]+:[0-9]+:[0-9]+: error: |: (($violations) violation|FAILS)\$" \
+            "$logs/$1.log" "$prepared/$1.log"
 }
 
 # step NAME COMMAND...: runs it into its log, shows the log when it fails, and goes on.
@@ -90,20 +111,16 @@ step() {
     step_passed=0
     step_failed=0
     step_skipped=0
-    step_stopped=false
+    step_unfinished=
     printf -- '-- %-15s (at %d s)\n' "$name" "$SECONDS"
     show_progress "$log" &
     local reporter=$!
     "$@" >"$log" 2>&1 || result=FAILED
     kill "$reporter" 2>/dev/null || true
-    # A step prints the log of its background work only after that work has ended.
-    if $step_stopped && [[ -f $prepared/$name.log && ! -f $prepared/$name ]]; then
-        cat "$prepared/$name.log" >>"$log"
-    fi
-    if $step_stopped && [[ $result == FAILED ]] && ! shows_failure "$log"; then
-        result=stopped
-        remarks+=("$name: stopped at the deadline ($(progress_of "$log")), so it has no result."
-            "$name: To finish it: WALRUS_SEED=${WALRUS_SEED:-1} scripts/check.sh --only $name")
+    if [[ -n $step_unfinished ]]; then
+        result=$step_unfinished
+        unfinished+=("$name")
+        remarks+=("$name: $result because of the deadline, so it has no result")
     fi
     if [[ -t 1 ]]; then printf '\r\033[K'; fi
     if [[ $result == FAILED ]]; then
@@ -117,7 +134,7 @@ step() {
     fi
     mapfile -t -O "${#remarks[@]}" remarks \
         < <(sed -nE "s/^(Repeating|No verdict:|Listed but passed:) /$name: &/p" "$log")
-    count_tests "$name" "$log"
+    [[ -n $step_unfinished ]] || count_tests "$name" "$log"
     [[ $result != FAILED || $step_failed -gt 0 ]] || step_failed=1
     passed=$((passed + step_passed))
     failed=$((failed + step_failed))
@@ -162,6 +179,9 @@ building() {
 
 # Prints the table and the closing line, and fails if anything failed.
 print_results() {
+    local IFS=,
+    ((${#unfinished[@]} == 0)) || remarks+=("To run the steps without a result: \
+WALRUS_SEED=${WALRUS_SEED:-1} scripts/check.sh --only ${unfinished[*]}")
     printf '\n'
     printf '%s\n' "${table[@]}" "total: $SECONDS s, and $total_cpu_s s of CPU time" ''
     # CI systems often keep only the end of the output.
