@@ -15,45 +15,21 @@ from typing import NamedTuple
 
 from cxx_text import SOURCE_ROOTS, source_files, without_comments_and_literals
 
-# A room of walrus/ and those whose headers it may include, besides `base` and its own.  A folder
-# that is not named belongs to the one above it.
-ROOMS = {
-    "base": "",
-    "env": "",
-    "records": "",
-    "net": "",
-    "protocol": "",
-    "http": "",
-    "objectstore": "env http",
-    "oauth": "env http protocol",
-    "raft": "",
-    "cluster/metadata": "records",
-    "cluster/segments": "records cluster/metadata",
-    "wal": "env",
-    "wal/tool": "wal",
-    "raft/storage": "env wal raft",
-    "cluster/store": "env records wal cluster/metadata cluster/segments",
-    # A node of a cluster: drives the pure machines on a loop.
-    "cluster/member": "env records net wal raft raft/storage cluster/metadata cluster/segments"
-    " cluster/store",
-    "broker": "env records net protocol wal cluster/metadata cluster/segments cluster/member"
-    " objectstore",
-    # The programs' verbs on a log are the engine's own; only client/cli uses them.
-    "client": "env records net protocol wal/tool recovery http oauth",
-    "recovery": "env records wal raft raft/storage cluster/metadata cluster/store cluster/member"
-    " broker objectstore",
-    "node": "env records net protocol wal raft raft/storage cluster/metadata cluster/segments"
-    " cluster/store cluster/member broker client objectstore oauth",
-    "testing": "env net objectstore",
-    # Tests of whole programs, and the server with deliberate defects.
-    "tests": "wal cluster/metadata",
-    # Whole clusters in virtual time.
-    "simulator": "env net wal raft raft/storage records cluster/metadata cluster/segments"
-    " cluster/store cluster/member broker testing objectstore protocol node recovery",
-}
+ROOT = Path(__file__).resolve().parent.parent
+OVERVIEW = "walrus/README.md"
+
+
+def read_rooms(overview: str) -> dict[str, list[str]]:
+    """Returns each folder in the tables of `overview`, in order, with those that it may include."""
+    rows = re.findall(r"(?m)^\| \[([\w/]+)\].*\|(.*)\|$", overview)
+    return {room: knows.replace(",", " ").split() for room, knows in rows}
+
+
+# A folder that is not named belongs to the one above it.
+ROOMS = read_rooms((ROOT / OVERVIEW).read_text())
 MAY_INCLUDE = {
     **{
-        f"walrus/{room}": [f"walrus/{known}" for known in ("base", *knows.split()) if known != room]
+        f"walrus/{room}": [f"walrus/{known}" for known in ("base", *knows) if known != room]
         for room, knows in ROOMS.items()
     },
     "harness": ["walrus/base"],
@@ -238,7 +214,7 @@ def check_include(path: str, target: str, tests: set[str]) -> str | None:
     if target in tests and path not in tests:
         return f'"{target}" belongs to tests (CMakeLists.txt builds it into one)'
     if here is None:
-        return f"'{path}' is in no room; the rooms are the table in check_layers.py"
+        return f"'{path}' is in no room; the rooms are the tables in {OVERVIEW} and check_layers.py"
     if there is None:
         return f'"{target}" is in no room; include from the project root, libraries with <>'
     if there == here:
@@ -251,6 +227,17 @@ def check_include(path: str, target: str, tests: set[str]) -> str | None:
         return None
     known = ", ".join(MAY_INCLUDE[here]) or "no other room"
     return f"{here} may not know {there} (it may know: {known})"
+
+
+def check_order(overview: str) -> Iterator[Finding]:
+    """Finds the modules whose row in `overview` names a folder that is not in a lower row."""
+    rooms = list(read_rooms(overview))
+    modules = read_rooms(overview.partition("| Other folder")[0])
+    for place, (module, knows) in enumerate(modules.items()):
+        for known in knows:
+            if known not in rooms[place + 1:]:
+                line = line_of(overview, overview.index(f"| [{module}]"))
+                yield Finding(OVERVIEW, line, "order", f"{known} must be in a row below {module}")
 
 
 def check_library(path: str, target: str, public: bool) -> str | None:
@@ -517,9 +504,9 @@ def check(root: Path) -> list[Finding]:
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--root", type=Path, default=Path(__file__).resolve().parent.parent)
+    parser.add_argument("--root", type=Path, default=ROOT)
     root = parser.parse_args().root
-    findings = [*check(root), *check_shown(root)]
+    findings = [*check_order((ROOT / OVERVIEW).read_text()), *check(root), *check_shown(root)]
     for finding in findings:
         print(finding)
     return 1 if findings else 0

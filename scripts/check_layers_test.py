@@ -68,6 +68,13 @@ class IncludeRules(unittest.TestCase):
                 text = f'// A comment.\n#include "{target}"\n'
                 self.assertEqual(findings({path: text}), [f"{path}:2: include"])
 
+    def test_a_module_may_name_only_lower_rows_of_the_overview(self):
+        wal, env = "| [wal](wal) | The engine | env |\n", "| [env](env) | Files | |\n"
+        self.assertEqual(check_layers.read_rooms(wal + env), {"wal": ["env"], "env": []})
+        self.assertEqual(list(check_layers.check_order(wal + env)), [])
+        self.assertEqual([str(finding) for finding in check_layers.check_order(env + wal)],
+                         ["walrus/README.md:2: order: env must be in a row below wal"])
+
     def test_production_code_may_not_include_testing(self):
         text = '#include "walrus/testing/sim_env.h"\n'
         for path in ("walrus/wal/a.cc", "walrus/wal/a.h", "harness/driver/a.cc"):
