@@ -101,6 +101,7 @@ TEST_F(VersionUpgradeTest, AMajorityConvertsOlderDataDespiteAHold) {
         members_.run_until([&] { return members_[first].controller() != cluster::kNobody; }));
     EXPECT_EQ(state_at(first).current, cluster::kMaxClusterVersion);
     EXPECT_TRUE(state_at(first).held);
+    members_.run_for(1'000);
     for (const cluster::NodeId id : {first, second})
         EXPECT_EQ(required_by_file(id), cluster::kMaxClusterVersion);
 

@@ -332,6 +332,7 @@ class PreviousRelease(unittest.TestCase):
             self.install(server, os.environ["WALRUSD"], wait=False)
         for server in (first, second):
             server.wait_until_ready()
+            self.assertIn("earlier releases can no longer open it", server.log())
         first.wait_for_log("cannot work with broker 3", "install this release on that broker")
         self.assertEqual(version(first)["state"], "current")
         self.assertEqual(version(third)["cluster_version"], 1)
