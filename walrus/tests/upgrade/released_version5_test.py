@@ -85,9 +85,14 @@ class Released(unittest.TestCase):
         reassign(client, None)
         self.assertFalse(is_moving_from_2_to_3(client))
         until("broker 2 leads", lambda: b"kept" in client.fetch("t", 0)[1])
-        response = client.ask("DescribeConfigs", 0, **resources(2, "t", ConfigurationKeys=None))
-        configs = {each["Name"]: each["Value"] for each in only(response, "Configs")}
-        self.assertEqual(configs["walrus.leader.rotation"], "replicas")
+
+        def rotation() -> str:
+            response = client.ask("DescribeConfigs", 0, **resources(2, "t", ConfigurationKeys=None))
+            return next(each["Value"] for each in only(response, "Configs")
+                        if each["Name"] == "walrus.leader.rotation")
+
+        # The stored default is "replicas", which the upgrade ends.  Without one, it is "cluster".
+        until("the end of the stored default rotation", lambda: rotation() == "off")
 
     def test_a_reassignment_to_a_dead_broker_is_kept_and_can_be_cancelled(self) -> None:
         self.assertTrue(ARCHIVES)
