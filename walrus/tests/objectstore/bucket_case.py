@@ -38,15 +38,15 @@ class BucketCase(ServerCase):
         super().setUp()
         self.bucket = self.bucket_kind(Path(self.directory))
         self.addCleanup(self.bucket.close)
-        self.cluster = Cluster(os.environ["WALRUSD"], *SMALL, add_cleanup=self.addCleanup,
-                               data_dir=self.data_dir, environment=clean_environment(**KEYS))
+        self.cluster = Cluster(os.environ["WALRUSD"], *SMALL, add_cleanup=self.addCleanup)
         self.nodes = self.cluster.brokers
         self.topics_with_small_segments: set[str] = set()
 
     def broker(self, number: int, *flags: str, first: int = 1) -> Walrusd:
         """Starts a broker.  Broker `first` creates the cluster, and the others join it."""
         return self.cluster.add(number, *self.bucket.flags, "--retention-check-interval-ms=200",
-                                TOLERATE_PAUSES, *flags, first=first)
+                                TOLERATE_PAUSES, *flags, first=first, data_dir=self.data_dir,
+                                environment=clean_environment(**KEYS))
 
     def destroy(self, *numbers: int) -> None:
         """Kills brokers and deletes their disks."""

@@ -47,13 +47,13 @@ class ClusterCase(ServerCase):
 
     def setUp(self) -> None:
         super().setUp()
-        self.cluster = Cluster(os.environ["WALRUSD"], *SMALL, add_cleanup=self.addCleanup,
-                               data_dir=self.data_dir, environment=clean_environment())
+        self.cluster = Cluster(os.environ["WALRUSD"], *SMALL, add_cleanup=self.addCleanup)
         self.nodes, self.peer_ports = self.cluster.brokers, self.cluster.peer_ports
 
     def node(self, number: int, *flags: str) -> Walrusd:
         """Starts or restarts a broker.  Node 1 creates the cluster, and the others join it."""
-        return self.cluster.add(number, *self.node_flags, *flags)
+        return self.cluster.add(number, *self.node_flags, *flags, data_dir=self.data_dir,
+                                environment=clean_environment())
 
     def three(self) -> None:
         for number in (1, 2, 3):
