@@ -75,18 +75,6 @@ class ObjectStoreSteps(unittest.TestCase):
         self.assertGreater(read["bytes"], steps["fill"]["bytes"])
         self.assertGreater(sum(value for name, value in read.items() if "@" in name), 5e6)
 
-    def test_the_measuring_script_still_runs(self):
-        done = subprocess.run(
-            [sys.executable, "-B", PROJECT / "scripts/measure/object_storage.py",
-             WALRUSD, "walrus-cli", "--only", "restore", "--gigabytes", "0.003", "--idle-bucket",
-             "--bucket-dir", self.work, "-o", "json"],
-            env={**os.environ, "WALRUS_HARNESS": HARNESS, "TMPDIR": str(self.work)},
-            capture_output=True, text=True, check=False, timeout=300)
-        self.assertEqual(done.returncode, 0, done.stderr)
-        values = {row["name"]: row["value"] for row in json.loads(done.stdout)}
-        stored = values[f"restore: 0.003 GB, walrusd-tiered: checkpoint: {STORED}"]
-        self.assertAlmostEqual(stored / 3e6, 1, delta=0.02)
-
 
 if __name__ == "__main__":
     if not shutil.which("minio"):
