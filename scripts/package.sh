@@ -151,8 +151,7 @@ debian_packages() {
     local maintainer="${DEBFULLNAME:-Walrus contributors} <${DEBEMAIL:-$email}>"
     rm -rf "$work/debian"
     mkdir -p "$tree"
-    cp -r scripts/deploy/debian scripts/deploy/container/walrus-member "$tree/"
-    mv "$tree/walrus-member" "$tree/debian/"
+    cp -r scripts/deploy/debian "$tree/"
     sed -i "s/@maintainer@/$maintainer/" "$tree/debian/control"
     cat >"$tree/debian/changelog" <<END
 walrus ($version) unstable; urgency=medium

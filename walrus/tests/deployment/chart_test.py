@@ -3,7 +3,6 @@
 `scripts/check.sh --only kubernetes` installs the tools, and sets WALRUSD_PREVIOUS to 94b09a55.
 """
 
-import copy
 import base64
 import json
 import os
@@ -80,7 +79,7 @@ class Chart(unittest.TestCase):
                                ("external.domain=a.test", "requires a certificate")):
             self.assertRaisesRegex(AssertionError, f"(?s)Error.*{message}", render, "--set", value)
 
-    def test_an_api_server_accepts_each_step_from_the_released_manifest_to_the_chart(self):
+    def test_an_api_server_accepts_each_step_from_the_manifest_to_the_chart(self):
         root = Path(self.enterContext(tempfile.TemporaryDirectory()))
         authority = Authority(root / "ca")
         certificate, key = map(str, authority.issue("server"))
@@ -105,8 +104,8 @@ class Chart(unittest.TestCase):
         until(lambda: (root / "log").read_text()[-2000:], lambda: subprocess.run(
             ["kubectl", "get", "namespace/default"], env=environment,
             capture_output=True).returncode == 0, 180, interval_s=1)
-        for manifest in (HERE / "manifest-3a9baba.yaml", KUBERNETES / "walrus.yaml"):
-            output_of("kubectl", "apply", "--validate=strict", "-f", manifest, env=environment)
+        output_of("kubectl", "apply", "--validate=strict", "-f", KUBERNETES / "walrus.yaml",
+                  env=environment)
         output_of("helm", "install", "walrus", CHART, "--take-ownership", "--force-conflicts",
                   env=environment)
         # The server does not have the custom resources of the Prometheus Operator.
@@ -162,7 +161,7 @@ class Operation(unittest.TestCase):
 
         until(with_logs, check, 240, interval_s=0.5)
 
-    def start(self, *ordinals, spec=None, programs=PROGRAMS):
+    def start(self, *ordinals, programs=PROGRAMS):
         """Creates the pods, and waits until the cluster has exactly one voter for each pod."""
         def is_whole():
             cli = ("walrus-cli", "-o", "json", "cluster")
@@ -173,7 +172,7 @@ class Operation(unittest.TestCase):
                 pod.run(*cli, "may-stop").returncode == 0 for pod in self.pods.values()))
 
         for ordinal in ordinals:
-            self.pods[ordinal] = pods.Pod(spec or self.spec, ordinal, self.root, programs)
+            self.pods[ordinal] = pods.Pod(self.spec, ordinal, self.root, programs)
         self.until("the probes", lambda: all(pod.passes_probes() for pod in self.pods.values()))
         self.until("a whole cluster", is_whole)
         if count := len(self.acknowledged):
@@ -267,28 +266,6 @@ class Operation(unittest.TestCase):
             self.pods[ordinal].delete()
             self.start(ordinal)
         self.until("the new cluster version", lambda: version_state() == "current")
-        self.check_records(self.old)
-
-    def test_a_cluster_of_the_released_manifest_is_upgraded_pod_by_pod(self):
-        *_, released = yaml.safe_load_all((HERE / "manifest-3a9baba.yaml").read_text())
-        container = released["spec"]["template"]["spec"]["containers"][0]
-        spec = copy.deepcopy(self.spec)
-        secured = spec["containers"][0]
-        flags = [flag for flag in secured["args"]
-                 if not flag.startswith(("--seeds", "--listener-security"))]
-        secured |= {"command": container["command"], "env": secured["env"] + container["env"],
-                    "args": [*container["args"], "--", *flags]}
-        (self.root / "walrus-member").write_text(output_of(
-            "git", "show", "3a9baba:scripts/deploy/container/walrus-member", cwd=HERE))
-        (self.root / "walrus-member").chmod(0o755)
-        (self.root / "walrusd").symlink_to(os.environ["WALRUSD_PREVIOUS"])
-        self.start(0, 1, 2, spec=spec, programs=f"{self.root}:{PROGRAMS}")
-        self.start_load()
-        for ordinal in (2, 1, 0):
-            self.pods[ordinal].delete()
-            self.start(ordinal)
-            self.assertEqual([path.name for path in self.pods[ordinal].disk.glob("node_*")],
-                             [f"node_{ordinal + 1}"])
         self.check_records(self.old)
 
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""The clusters of scripts/deploy, started as a container engine would: with the arguments and the
-environment that the files say, io_uring refused, and each container begun again when it ends.
+"""The Compose cluster of scripts/deploy, started as a container engine would: with the arguments
+and environment that the file says, io_uring refused, and each container begun again when it ends.
 
 In a network of its own each node has a loopback address instead of a container's.
 """
@@ -23,7 +23,6 @@ from lib.waiting import PATIENCE_S, until
 from lib.walrusd_process import assert_no_sanitizer_report
 
 DEPLOY = Path(__file__).resolve().parents[3] / "scripts" / "deploy"
-MEMBER = DEPLOY / "container" / "walrus-member"
 SECRET_VOLUME = tempfile.TemporaryDirectory()
 
 
@@ -59,7 +58,7 @@ class Container:
         programs = {str(Path(os.environ[name]).parent) for name in ("WALRUSD", "WALRUS_CLI")}
         environment = {**self.environment, "HOSTNAME": self.name,
                        "WALRUS_DATA_DIR": str(self.disk / "data"),
-                       "PATH": ":".join([*programs, str(MEMBER.parent), os.environ["PATH"]])}
+                       "PATH": ":".join([*programs, os.environ["PATH"]])}
         with open(self.disk / "log", "ab") as log:
             self.process = subprocess.Popen([*self.arguments, *SMALL], env=environment,
                                             stdout=log, stderr=log, preexec_fn=refuse_io_uring)
@@ -140,46 +139,6 @@ class Deployed:
         self.assertEqual(read, records)
 
 
-def service_links(service: dict) -> dict[str, str]:
-    """Returns the variables that a kubelet adds for a Service (pkg/kubelet/envvars)."""
-    if service["spec"].get("clusterIP") == "None":
-        return {}
-    address, ports = "10.96.0.12", service["spec"]["ports"]
-    links = {"SERVICE_HOST": address, "SERVICE_PORT": str(ports[0]["port"]),
-             "PORT": f"tcp://{address}:{ports[0]['port']}"}
-    for port in ports:
-        number = str(port["port"])
-        if "name" in port:
-            links[f"SERVICE_PORT_{port['name']}"] = number
-        links |= {f"PORT_{number}_TCP": f"tcp://{address}:{number}",
-                  f"PORT_{number}_TCP_PROTO": "tcp", f"PORT_{number}_TCP_PORT": number,
-                  f"PORT_{number}_TCP_ADDR": address}
-    return {f"{service['metadata']['name']}_{suffix}".upper().replace("-", "_"): value
-            for suffix, value in links.items()}
-
-
-def from_released_manifest() -> list[tuple[str, list[str], dict[str, str]]]:
-    """The current manifest is tested by deployment/chart_test.py."""
-    manifest = Path(__file__).resolve().parents[1] / "deployment" / "manifest-3a9baba.yaml"
-    documents = list(yaml.safe_load_all(manifest.read_text()))
-    (spec,) = (each["spec"] for each in documents if each["kind"] == "StatefulSet")
-    (container,) = spec["template"]["spec"]["containers"]
-    assert Path(container["command"][0]).name == MEMBER.name
-    assert spec["template"]["spec"]["enableServiceLinks"] is False
-    # The pods get the links anyway, as with a user's manifest that lacks that line.
-    services = [each for each in documents if each["kind"] == "Service"]
-    services += [{"metadata": {"name": name}, "spec": {"ports": [{"port": 443}]}}
-                 for name in ("kubernetes", "walrus-admin", "walrus-client", "walrus-raft")]
-    links = {name: value for each in services for name, value in service_links(each).items()}
-    pods = []
-    for number in range(spec["replicas"]):
-        name = f"walrus-{number}"
-        environment = {each["name"]: each.get("value", name).replace("$(POD_NAME)", name)
-                       for each in container["env"]}
-        pods.append((name, [MEMBER.name, *container["args"], "--"], links | environment))
-    return pods
-
-
 def from_compose() -> list[tuple[str, list[str], dict[str, str]]]:
     file = yaml.safe_load((DEPLOY / "container" / "compose-cluster.yaml").read_text())
     setup = file["services"].pop("cluster-secret")
@@ -190,19 +149,14 @@ def from_compose() -> list[tuple[str, list[str], dict[str, str]]]:
             for name, service in file["services"].items()]
 
 
-class Kubernetes(Deployed, unittest.TestCase):
-    pods, first_address = from_released_manifest(), 10
-
-
 class Compose(Deployed, unittest.TestCase):
     pods, first_address, kafka_port = from_compose(), 20, 19092
 
 
 def hosts() -> dict[str, str]:
     """Returns the address of each name by which the containers reach each other."""
-    return {name + domain: f"127.0.0.{kind.first_address + number}"
-            for kind, domain in ((Kubernetes, ".walrus"), (Compose, ""))
-            for number, (name, *_) in enumerate(kind.pods)}
+    return {name: f"127.0.0.{Compose.first_address + number}"
+            for number, (name, *_) in enumerate(Compose.pods)}
 
 
 if __name__ == "__main__":
