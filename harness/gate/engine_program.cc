@@ -81,11 +81,8 @@ Result<Appended> EngineProgram::appended(const std::string& order, std::uint64_t
     Appended appended;
     std::string word;
     std::istringstream words(*line);
-    std::uint64_t median_ns = 0;
-    std::string marker;
-    words >> word >> appended.records >> appended.ns >> median_ns >> marker;
-    appended.has_only_median = marker != "all";
-    if (appended.has_only_median && median_ns > 0) appended.latency_ns.record(median_ns);
+    std::string skipped;  // The histogram follows its median and the word "all".
+    words >> word >> appended.records >> appended.ns >> skipped >> skipped;
     for (std::uint64_t ns = 0, count = 0; words >> ns >> count;) {
         for (; count > 0; --count) appended.latency_ns.record(ns);
     }

@@ -18,8 +18,6 @@ struct Appended {
     std::uint64_t records = 0;  // Acknowledged within the time; there may be none.
     std::uint64_t ns = 0;
     Histogram latency_ns = {};
-    // The program is from an older release, so `latency_ns` holds at most the median.
-    bool has_only_median = false;
 };
 
 struct EngineOrder {

@@ -290,11 +290,7 @@ private:
         const Source source = sources_[next.row];
         const auto figures = taken.figures(rows_[source.row].row, source.metric);
         if (!figures) {
-            gated.required =
-                !taken.base.total.has_only_medians && !taken.head.total.has_only_medians;
-            gated.left_out =
-                gated.required ? "a build measured no latency"
-                               : "a build has an older walrus-engine-load; pass its commit instead";
+            gated.left_out = "a build measured no latency";
             return session.give_up(next.row, gated.left_out);
         }
         const bool is_main = source.metric == GateMetric::kMain;

@@ -18,7 +18,6 @@ std::vector<ExpectationOutcome> limit_outcomes(const Row& row, const Reading& re
     run.rows.back().row.durability = Durability::kProcess;
     WriteFigures& write =
         run.rows.back().systems.emplace_back().repetitions.emplace_back(reading.measured).write;
-    if (reading.has_only_medians) write.latency_ns.clear();
     if (is_judged_by_latency(row)) {
         // Even a system that keeps up finishes one latency after the load.  That is no loss of
         // rate.

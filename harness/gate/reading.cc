@@ -54,7 +54,6 @@ std::optional<double> gate_figure(const Row& row, const Reading& reading, GateMe
         if (figure <= 0) return std::nullopt;
         return is_time(row.measure) ? 1 / figure : figure;
     }
-    if (metric != GateMetric::kMain && reading.has_only_medians) return std::nullopt;
     const bool is_end_to_end = row.measure == Measure::kTail && metric != GateMetric::kP99;
     Histogram latency_ns = is_end_to_end ? measured.read.latency_ns : measured.write.latency_ns;
     if (!is_end_to_end) latency_ns.merge(measured.write.after_window_ns);

@@ -13,8 +13,6 @@ namespace walrus::harness {
 // The measurements of one turn, or the sum of several turns.
 struct Reading {
     Repetition measured = {};
-    // An engine program of an older release has reported only the median latency of each turn.
-    bool has_only_medians = false;
 
     // Adds the work, the time and the latencies of a later turn.
     void add(const Reading& turn);

@@ -76,7 +76,7 @@ public:
     Result<Reading> turn(std::uint64_t duration_ns) override {
         auto appended = engine_.load(row_.row, duration_ns, row_.slower_percent);
         if (!appended) return ChildJobs::with_last_words(appended.error(), log_);
-        Reading reading{.has_only_medians = appended->has_only_median};
+        Reading reading;
         reading.measured.write.records = appended->records;
         reading.measured.write.window_ns = appended->ns;
         reading.measured.write.latency_ns = std::move(appended->latency_ns);

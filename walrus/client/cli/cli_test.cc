@@ -319,7 +319,7 @@ TEST_F(WalrusCli, UsageIsExplainedAndEveryVerbHasExamples) {
                                                {"cluster"},
                                                {"cluster", "status"},
                                                {"cluster", "nodes"},
-                                               {"cluster", "topics"},
+                                               {"cluster", "partitions"},
                                                {"cluster", "segments"},
                                                {"cluster", "add"},
                                                {"cluster", "drain"},

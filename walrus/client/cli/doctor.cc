@@ -245,7 +245,7 @@ private:
                 add(check, Verdict::kWarning, says.get<std::string>());
     }
 
-    // Reports the disk state and the configuration warnings in /v1/node.  Older brokers omit them.
+    // Reports the disk state and the configuration warnings in /v1/node.
     void check_node(const Address& address) {
         const auto answer = http_get(address, "/v1/node", context_.http());
         if (!answer || answer->status != 200)

@@ -375,7 +375,6 @@ void add_groups(CLI::App& app, Context& context) {
         "  walrus-cli groups reset workers jobs --type share --to beginning\n\n"
         "Stop the group's consumers first. The command fails if the group has members.\n"
         "A share group delivers every record from the new start offset again.");
-    verb->alias("reset-offsets");
     verb->add_option("group", arguments->group, "Group id")->required();
     verb->add_option("topic", arguments->topic, "Topic whose offsets are reset")->required();
     verb->add_option(

@@ -60,7 +60,7 @@ class ClusterCase(ServerCase):
         return json.loads(self.cli("-o", "json", *arguments, at=at))
 
     def leader(self, topic: str, at: int = 0) -> int:
-        return next(row["leader"] for row in self.json("cluster", "topics", at=at)
+        return next(row["leader"] for row in self.json("cluster", "partitions", at=at)
                     if row["topic"] == topic)
 
     def segments(self, topic: str) -> list[dict]:
@@ -82,7 +82,7 @@ class Looking(ClusterCase):
                              [(1, "live"), (2, "live"), (3, "live")])
             self.assertEqual([node["node_id"] for node in nodes if node["is_controller"]],
                              [status["controller"]])
-            (topic,) = self.json("cluster", "topics", at=number)
+            (topic,) = self.json("cluster", "partitions", at=number)
             self.assertEqual((topic["topic"], topic["segments"], topic["ack_quorum"]),
                              ("logs", 1, 2))
             (segment,) = self.json("cluster", "segments", at=number)
@@ -153,7 +153,7 @@ class Looking(ClusterCase):
         self.assertIn(" of ", lines[1])
         other = next(node for node in self.nodes if node != leader)
         self.assertEqual(self.cli("trace", "--for", "1ms", at=other), "")
-        self.assertIn("cluster topics", self.last_error)
+        self.assertIn("cluster partitions", self.last_error)
 
 
 class Changing(ClusterCase):
@@ -231,7 +231,7 @@ class Changing(ClusterCase):
                      "--to", "2")
         moves = self.json("cluster", "balance")
         self.assertEqual(sorted(move["to"] for move in moves), [1, 1, 3, 3])
-        leaders = [row["leader"] for row in self.json("cluster", "topics")]
+        leaders = [row["leader"] for row in self.json("cluster", "partitions")]
         self.assertEqual(sorted(leaders), [1, 1, 2, 2, 3, 3])
         self.assertEqual(self.cli("cluster", "balance"), "partition leaders are already balanced\n")
 

@@ -91,12 +91,9 @@ class OneBroker(CliCase):
         self.cli("quotas", "delete", "bob", code=NOT_FOUND)
 
     def test_standard_names_and_released_names_do_the_same(self) -> None:
-        self.cli("topics", "create", "aliased", "--replication-factor", "1")
-        for standard, released in (("brokers", "nodes"), ("partitions", "topics")):
-            self.assertEqual(self.cli("cluster", standard), self.cli("cluster", released))
+        self.assertEqual(self.cli("cluster", "brokers"), self.cli("cluster", "nodes"))
         for name in ("decommission", "remove"):
             self.cli("--yes", "cluster", name, "9", code=NOT_FOUND)
-        self.cli("groups", "reset-offsets", "readers", "aliased", "--to", "end")
 
 
 class FakeAdminApi(unittest.TestCase):
@@ -156,9 +153,7 @@ class FakeAdminApi(unittest.TestCase):
                                         (("release",), "POST /v1/cluster/version/release",
                                          "upgrading")):
             arguments = (*self.flags, "cluster", "version", *command)
-            code, _, errors = run_cli(*arguments)
-            self.assertEqual(code, 1)
-            self.assertIn("predates cluster versions", errors)
+            self.assertEqual(run_cli(*arguments)[0], NOT_FOUND)
             self.documents[request] = self.version(state)
             self.assertEqual(json.loads(run_cli(*arguments, "-o", "json")[1]), self.version(state))
             self.assertRegex(run_cli(*arguments)[1], f"state +{state}\n")

@@ -11,13 +11,8 @@ namespace {
 
 constexpr const char* kVersionPath = "/v1/cluster/version";
 
-Result<Json> parse_response(const Context& context, const Result<HttpAnswer>& response) {
+Result<Json> parse_response(const Result<HttpAnswer>& response) {
     if (!response) return response.error();
-    if (response->status == 404)
-        return Error{Errc::kUnsupported,
-                     fmt::format("the broker at {} predates cluster versions; use --admin to "
-                                 "select a broker that is already upgraded",
-                                 context.admin_address)};
     Json document = Json::parse(response->body, nullptr, false);
     if (response->status != 200 || !document.contains("cluster_version"))
         return response_error(*response);
@@ -67,7 +62,7 @@ std::vector<std::string> holding_brokers(const Json& document) {
 }  // namespace
 
 Result<Json> read_cluster_version(const Context& context) {
-    return parse_response(context, context.get(kVersionPath));
+    return parse_response(context.get(kVersionPath));
 }
 
 std::string explain_cluster_version(const Json& document) {
@@ -121,7 +116,7 @@ void add_cluster_version(CLI::App& cluster, Context& context) {
                 fmt::format("\nExamples:\n  walrus-cli cluster version {}\n\n{}", name, details))
             ->callback([&context, path = fmt::format("{}/{}", kVersionPath, name)] {
                 context.work = [&context, path] {
-                    return print_version(context, parse_response(context, context.post(path)));
+                    return print_version(context, parse_response(context.post(path)));
                 };
             });
     };

@@ -8,8 +8,7 @@
 
 namespace walrus::client {
 
-// Returns the broker's /v1/cluster/version document.  kUnsupported: the broker predates cluster
-// versions.
+// Returns the broker's /v1/cluster/version document.
 Result<Json> read_cluster_version(const Context& context);
 
 // Returns a sentence that explains the state in such a document and gives the next step.

@@ -34,13 +34,11 @@ Result<Json> ask(const Context& context, const TraceArguments& arguments) {
     if (!answer) return answer.error();
     Json json = Json::parse(answer->body, nullptr, false);
     if (answer->status == 200 && json.is_object() && json.contains("batches")) return json;
-    const bool is_old = answer->status == 404;
     const std::string why =
-        is_old ? "this broker is older than walrus-cli and does not support /v1/trace"
-        : json.is_object() && json.contains("error") && json["error"].is_string()
+        json.is_object() && json.contains("error") && json["error"].is_string()
             ? json["error"].get<std::string>()
             : fmt::format("unexpected response (HTTP status {})", answer->status);
-    return Error{is_old ? Errc::kUnsupported : Errc::kIo, context.admin_address + ": " + why};
+    return Error{Errc::kIo, context.admin_address + ": " + why};
 }
 
 // Microseconds since the batch came.
@@ -143,7 +141,7 @@ ExitCode trace(const Context& context, const TraceArguments& arguments) {
         if (!context.quiet)
             fmt::print(stderr,
                        "nothing was produced to the partitions that broker {} leads; `walrus-cli "
-                       "cluster topics` shows the leader of each partition\n",
+                       "cluster partitions` shows the leader of each partition\n",
                        (*answer)["node_id"].dump());
     } else {
         print_trace(context, *answer);
