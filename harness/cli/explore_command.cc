@@ -143,7 +143,11 @@ void ExploreCommand::add_crash_point_options(CLI::App& explore) {
     explore
         .add_option("--max-record-bytes", limits_.max_record_bytes,
                     "Size of the largest generated record (default: 20000)")
-        ->transform(CLI::AsSizeValue(true))
+        ->transform([](const std::string& text) {
+            const auto bytes = parse_bytes(text);
+            if (!bytes) throw CLI::ValidationError(bytes.error().message);
+            return std::to_string(*bytes);
+        })
         ->check(CLI::Range(64, 16 << 20));
     explore
         .add_option("--states", limits_.max_states,

@@ -5,66 +5,31 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
-#include <cmath>
 #include <utility>
 #include <vector>
 
+#include "walrus/base/amount.h"
 #include "walrus/base/text.h"
 
 namespace walrus::harness {
 namespace {
 
-struct Unit {
-    std::string_view name;
-    double factor;
-};
-
-constexpr std::array<Unit, 13> kByteUnits = {{{"", 1},
-                                              {"B", 1},
-                                              {"KiB", 1024.0},
-                                              {"MiB", 1024.0 * 1024},
-                                              {"GiB", 1024.0 * 1024 * 1024},
-                                              {"TiB", 1024.0 * 1024 * 1024 * 1024},
-                                              {"k", 1e3},
-                                              {"M", 1e6},
-                                              {"kB", 1e3},
-                                              {"KB", 1e3},
-                                              {"MB", 1e6},
-                                              {"GB", 1e9},
-                                              {"TB", 1e12}}};
-constexpr std::array<Unit, 7> kTimeUnits = {
-    {{"ns", 1}, {"us", 1e3}, {"ms", 1e6}, {"s", 1e9}, {"m", 60e9}, {"min", 60e9}, {"h", 3600e9}}};
-
-// "<number><spaces><unit>" with a unit of the list, rounded; false when it is not that.
-bool parse_with_unit(std::string_view text, std::span<const Unit> units, std::uint64_t& value) {
-    double number = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-    if (error != std::errc{} || !std::isfinite(number) || number < 0) return false;
-    std::string_view unit = text.substr(static_cast<std::size_t>(end - text.data()));
-    while (unit.starts_with(' ')) unit.remove_prefix(1);
-    for (const Unit& candidate : units) {
-        if (candidate.name != unit) continue;
-        const double scaled = number * candidate.factor;
-        if (scaled >= 9.2e18) return false;
-        value = static_cast<std::uint64_t>(std::llround(scaled));
-        return true;
-    }
-    return false;
-}
+// Scenarios keep amounts in signed integers.
+constexpr std::uint64_t kMaxAmount = INT64_MAX;
 
 }  // namespace
 
 Result<std::uint64_t> parse_bytes(std::string_view text) {
-    std::uint64_t value = 0;
-    if (parse_with_unit(text, kByteUnits, value)) return value;
+    const auto bytes = parse_size_bytes(text, SizeBase::kDecimal);
+    // The author of a rate such as "100Mb/s" means bits.
+    if (bytes && *bytes <= kMaxAmount && !text.ends_with('b')) return *bytes;
     return Error{Errc::kInvalidArgument,
                  fmt::format("\"{}\" is not a size (examples: 4096, \"64KiB\", \"1GiB\")", text)};
 }
 
 Result<std::uint64_t> parse_duration_ns(std::string_view text) {
-    std::uint64_t value = 0;
-    if (parse_with_unit(text, kTimeUnits, value)) return value;
+    const auto ns = parse_duration(text, TimeUnit::kNanoseconds, TimeUnit::kNone);
+    if (ns && *ns <= kMaxAmount) return *ns;
     return Error{
         Errc::kInvalidArgument,
         fmt::format("\"{}\" is not a duration (examples: \"250ms\", \"1.5s\", \"2m\")", text)};

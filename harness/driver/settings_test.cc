@@ -13,6 +13,8 @@ TEST(Settings, SizesHaveBinaryAndDecimalUnits) {
     EXPECT_EQ(*parse_bytes("1.5 GiB"), 1610612736u);
     EXPECT_EQ(*parse_bytes("10MB"), 10'000'000u);
     EXPECT_EQ(parse_bytes("10 parsecs").error().code, Errc::kInvalidArgument);
+    EXPECT_EQ(*parse_bytes("15M"), 15'000'000u);
+    EXPECT_EQ(parse_bytes("100Mb").error().code, Errc::kInvalidArgument);
     EXPECT_EQ(parse_bytes("-1").error().code, Errc::kInvalidArgument);
     EXPECT_EQ(parse_bytes("").error().code, Errc::kInvalidArgument);
 }

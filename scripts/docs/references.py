@@ -72,7 +72,7 @@ def settings_page(programs: Programs) -> str:
     parts = [
         "Each setting is a key in the configuration file (`node_id`), an environment variable "
         "(`WALRUS_NODE_ID`) and a flag of `walrusd` (`--node-id`).\nValues of type `BYTES` and "
-        "`MS` accept a unit, such as `64MiB` or `10s`.\n"
+        "`MS` accept a [unit](units.md), such as `64MiB` or `10s`.\n"
         "[Configure a broker](../operations/configuration.md) explains precedence and reloading."]
     for heading, section in help_sections(programs.output(programs.walrusd, "--help")).items():
         if rows := list(setting_rows(section)):

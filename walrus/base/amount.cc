@@ -3,46 +3,79 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
-#include <limits>
-#include <span>
+#include <cmath>
 #include <string>
+#include <utility>
 
 namespace walrus {
 namespace {
 
-struct Unit {
-    std::string_view name;
-    std::uint64_t factor;
+// Its mantissa has at least 64 bits on x86-64 and aarch64, so every integer result is exact.
+using Number = long double;
+
+constexpr std::string_view kSizePrefixes = "kmgtpe";
+constexpr std::array<std::pair<std::string_view, Number>, 8> kNanosecondsPerUnit = {{
+    {"ns", 1},
+    {"us", 1e3},
+    {"ms", 1e6},
+    {"s", 1e9},
+    {"m", 60e9},
+    {"min", 60e9},
+    {"h", 3600e9},
+    {"d", 86400e9},
+}};
+
+struct Quantity {
+    Number number = 0;
+    std::string unit;  // In lower case.
 };
 
-constexpr std::uint64_t kKi = 1024;
-constexpr std::uint64_t kKilo = 1000;
-constexpr std::array<Unit, 13> kSizes = {{{"b", 1},
-                                          {"k", kKi},
-                                          {"kib", kKi},
-                                          {"kb", kKilo},
-                                          {"m", kKi* kKi},
-                                          {"mib", kKi* kKi},
-                                          {"mb", kKilo* kKilo},
-                                          {"g", kKi* kKi* kKi},
-                                          {"gib", kKi* kKi* kKi},
-                                          {"gb", kKilo* kKilo* kKilo},
-                                          {"t", kKi* kKi* kKi* kKi},
-                                          {"tib", kKi* kKi* kKi* kKi},
-                                          {"tb", kKilo* kKilo* kKilo* kKilo}}};
-constexpr std::array<Unit, 6> kTimes = {
-    {{"ms", 1}, {"s", 1000}, {"m", 60'000}, {"min", 60'000}, {"h", 3'600'000}, {"d", 86'400'000}}};
+std::optional<Quantity> split_quantity(std::string_view text) {
+    Quantity quantity;
+    const char* const end = text.data() + text.size();
+    const auto [stop, fault] = std::from_chars(text.data(), end, quantity.number);
+    if (fault != std::errc{} || text.starts_with('-')) return std::nullopt;
+    quantity.unit.assign(std::find_if(stop, end, [](char c) { return c != ' '; }), end);
+    for (char& c : quantity.unit) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+    return quantity;
+}
 
-std::span<const Unit> units_of(AmountKind kind) {
-    switch (kind) {
-        case AmountKind::kCount: return {};
-        case AmountKind::kBytes: return kSizes;
-        case AmountKind::kTime: return kTimes;
-    }
-    return {};
+std::optional<std::uint64_t> rounded(Number amount) {
+    const Number whole = std::round(amount);
+    if (!std::isfinite(whole) || whole >= 0x1p64L || (whole == 0 && amount > 0))
+        return std::nullopt;
+    return static_cast<std::uint64_t>(whole);
 }
 
 }  // namespace
+
+std::optional<std::uint64_t> parse_size_bytes(std::string_view text, SizeBase base) {
+    auto size = split_quantity(text);
+    if (!size) return std::nullopt;
+    if (size->unit.empty() || size->unit == "b") return rounded(size->number);
+    const std::size_t prefix = kSizePrefixes.find(size->unit.front());
+    if (prefix == std::string_view::npos) return std::nullopt;
+    const std::string suffix = size->unit.substr(1);
+    if (suffix == "b")
+        base = SizeBase::kDecimal;
+    else if (suffix == "i" || suffix == "ib")
+        base = SizeBase::kBinary;
+    else if (!suffix.empty())
+        return std::nullopt;
+    for (std::size_t i = 0; i <= prefix; ++i) size->number *= static_cast<Number>(base);
+    return rounded(size->number);
+}
+
+std::optional<std::uint64_t> parse_duration(std::string_view text, TimeUnit result_unit,
+                                            TimeUnit bare_unit) {
+    const auto duration = split_quantity(text);
+    if (!duration) return std::nullopt;
+    auto unit_ns = static_cast<Number>(duration->unit.empty() ? bare_unit : TimeUnit::kNone);
+    for (const auto& [name, ns] : kNanosecondsPerUnit)
+        if (name == duration->unit) unit_ns = ns;
+    if (unit_ns == 0) return std::nullopt;
+    return rounded(duration->number * (unit_ns / static_cast<Number>(result_unit)));
+}
 
 AmountKind amount_kind(std::string_view setting) {
     const std::string_view unit = setting.substr(setting.find_last_of("._") + 1);
@@ -56,18 +89,11 @@ std::optional<std::uint64_t> parse_amount(std::string_view text, AmountKind kind
     std::uint64_t value = 0;
     const char* const end = text.data() + text.size();
     const auto [stop, fault] = std::from_chars(text.data(), end, value);
-    if (fault != std::errc{}) return std::nullopt;
-    std::string unit(stop, end);
-    if (unit.empty()) return value;
-    unit.erase(0, unit.find_first_not_of(' '));
-    std::ranges::transform(unit, unit.begin(), [](char c) {
-        return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-    });
-    const std::span<const Unit> units = units_of(kind);
-    const auto found = std::ranges::find(units, unit, &Unit::name);
-    if (found == units.end() || value > std::numeric_limits<std::uint64_t>::max() / found->factor)
-        return std::nullopt;
-    return value * found->factor;
+    if (fault == std::errc{} && stop == end) return value;
+    const auto quantity = split_quantity(text);
+    if (!quantity || quantity->unit.empty() || kind == AmountKind::kCount) return std::nullopt;
+    if (kind == AmountKind::kBytes) return parse_size_bytes(text, SizeBase::kBinary);
+    return parse_duration(text, TimeUnit::kMilliseconds, TimeUnit::kNone);
 }
 
 std::string without_unit(std::string_view setting, std::string_view value) {

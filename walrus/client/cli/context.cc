@@ -4,10 +4,10 @@
 #include <signal.h>
 #include <unistd.h>
 
-#include <charconv>
 #include <iostream>
 #include <limits>
 
+#include "walrus/base/amount.h"
 #include "walrus/base/clock.h"
 #include "walrus/base/printable.h"
 #include "walrus/client/connection_settings.h"
@@ -174,22 +174,12 @@ bool Context::confirmed(std::string_view question) const {
 }
 
 Result<std::uint32_t> parse_timeout_ms(std::string_view text) {
-    double number = 0;
-    const char* const end = text.data() + text.size();
-    const auto [stop, error] = std::from_chars(text.data(), end, number);
-    const std::string_view unit(stop, static_cast<std::size_t>(end - stop));
-    double factor = 0;
-    if (unit.empty() || unit == "s") factor = 1000;
-    if (unit == "ms") factor = 1;
-    if (unit == "m") factor = 60'000;
-    if (unit == "h") factor = 3'600'000;
-    const double value = number * factor;
-    if (error != std::errc{} || !(value >= 1) ||
-        value > std::numeric_limits<std::int32_t>::max() / 2)
+    const auto ms = parse_duration(text, TimeUnit::kMilliseconds, TimeUnit::kSeconds);
+    if (!ms || *ms == 0 || *ms > std::numeric_limits<std::int32_t>::max() / 2)
         return Error{Errc::kInvalidArgument,
                      "duration \"" + std::string(text) +
                          "\" is invalid: expected a positive number with the unit ms, s, m or h"};
-    return static_cast<std::uint32_t>(value);
+    return static_cast<std::uint32_t>(*ms);
 }
 
 // --- progress ---

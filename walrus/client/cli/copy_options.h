@@ -7,6 +7,7 @@
 #include <string>
 
 #include "walrus/client/backup/retention.h"
+#include "walrus/client/cli/size_option.h"
 
 namespace walrus::client {
 
@@ -15,7 +16,7 @@ inline void add_rate_option(CLI::App& command, std::uint64_t& bytes_per_s) {
         .add_option("--max-rate", bytes_per_s,
                     "Read at most this many bytes per second from the source, such as 20MB "
                     "(default: no limit)")
-        ->transform(CLI::AsSizeValue(true).description("SIZE"));
+        ->transform(decimal_size());
 }
 
 inline void add_factor_option(CLI::App& command, std::int32_t& max_factor) {

@@ -12,6 +12,7 @@
 
 #include "walrus/client/cli/cluster/cluster_request.h"
 #include "walrus/client/cli/print.h"
+#include "walrus/client/cli/size_option.h"
 #include "walrus/client/cli/verbs.h"
 #include "walrus/protocol/access_book.h"
 #include "walrus/protocol/kafka/user_messages.h"
@@ -212,7 +213,7 @@ void add_set_quotas(CLI::App& parent, const std::string& name, const std::string
             protocol::is_fractional_quota(kind.name)
                 ? command->add_option(kind.flags, arguments->fractions[kind.name], text)
                 : command->add_option(kind.flags, arguments->counts[kind.name], text);
-        if (kind.is_bytes) option->transform(CLI::AsSizeValue(true).description("SIZE"));
+        if (kind.is_bytes) option->transform(decimal_size());
     }
 }
 
