@@ -56,7 +56,7 @@ MAY_INCLUDE = {
         f"walrus/{room}": [f"walrus/{known}" for known in ("base", *knows.split()) if known != room]
         for room, knows in ROOMS.items()
     },
-    "harness": ["walrus/base"],
+    "harness": ["walrus/base", "walrus/http"],
     "compare/walrus": [
         *("walrus/base", "walrus/env", "walrus/wal", "walrus/client", "harness"),
     ],
@@ -64,7 +64,7 @@ MAY_INCLUDE = {
     "compare/rocksdb": ["walrus/base", "harness"],
     "compare/upstream": ["walrus/base", "harness"],
     "compare/kafka": ["walrus/base", "walrus/client", "walrus/net", "walrus/protocol",
-                      "walrus/records", "harness"],
+                      "walrus/records", "walrus/http", "harness"],
 }
 TESTING = ("walrus/testing", "walrus/simulator")
 TESTS = ("*_test.cc", "*_bench.cc", "*_fuzz.cc", "*/test_*", "*/bench_*")
@@ -88,7 +88,7 @@ LIBRARIES = {
     "gtest/": ("*_test.cc", "*/test_*", "walrus/testing/*", "walrus/simulator/*"),
     "hiredis/": ("compare/command/native/*",),
     "histedit": ("walrus/client/cli/*",),
-    "httplib": ("walrus/client/cli/*", "compare/kafka/*", "harness/worker/*", "*_test.cc"),
+    "httplib": ("harness/worker/worker_server.cc", "*_test.cc"),
     "isa-l": ("walrus/base/*",),
     "librdkafka/": ("walrus/client/*", "compare/kafka/*", "*_test.cc"),
     "liburing": ("walrus/env/*",),
@@ -105,6 +105,7 @@ LIBRARIES = {
         *("walrus/client/connection_settings.cc", "harness/worker/worker_tls.cc"),
         *("harness/report/*", "walrus/net/*", "walrus/protocol/*", "compare/kafka/properties/*"),
         *("walrus/node/kafka/sasl_test.cc", "walrus/objectstore/s3/*", "walrus/oauth/*"),
+        "walrus/http/*",
     ),
     "pugixml": ("walrus/objectstore/s3/*",),
     "rocksdb/": ("compare/rocksdb/*",),

@@ -33,7 +33,7 @@ walrus_room(compare_kafka
           requests/operator_client.cc requests/lookup_steps.cc
   DEPS         walrus::base walrus::harness_driver walrus::harness_launch
   PRIVATE_DEPS fmt::fmt nlohmann_json::nlohmann_json walrus::harness_metrics
-               walrus::client OpenSSL::Crypto OpenSSL::SSL walrus::httplib PkgConfig::rdkafka
+               walrus::client OpenSSL::Crypto OpenSSL::SSL walrus::http PkgConfig::rdkafka
                walrus::net walrus::protocol walrus::records
   LABEL        system
   TESTS        kafka_broker_test.cc kafka_driver_test.cc

@@ -1,9 +1,7 @@
 #include "compare/kafka/admin_api.h"
 
 #include <fmt/format.h>
-#include <httplib.h>
 
-#include <chrono>
 #include <filesystem>
 #include <nlohmann/json.hpp>
 
@@ -12,36 +10,19 @@
 #include "harness/driver/supervised_process.h"
 #include "walrus/base/text.h"
 #include "walrus/client/connection_settings.h"
+#include "walrus/http/http_client.h"
 
 namespace walrus::compare {
 namespace {
 
-constexpr std::chrono::seconds kAdminConnectTimeout{2};
+constexpr std::uint32_t kAdminConnectTimeoutMs = 2'000;
 constexpr int kHttpUnauthorized = 401;
 constexpr int kHttpForbidden = 403;
 
-// Newer versions of cpp-httplib have replaced ssl_context() with tls_context().
-template <class Client>
-ssl_ctx_st* openssl_context_of(Client& http) {
-    if constexpr (requires { http.tls_context(); })
-        return static_cast<ssl_ctx_st*>(http.tls_context());
-    else
-        return http.ssl_context();
-}
-
-Status configure_https(httplib::Client& http, harness::Settings properties) {
-    ssl_ctx_st* const context = openssl_context_of(http);
-    if (context == nullptr) return {};
+Status configure_https(ssl_ctx_st* context, harness::Settings properties) {
     WALRUS_RETURN_IF_ERROR(take_tls_settings(properties));
-    const auto verifies = client::apply_tls_properties(
-        context, {.properties = {properties.begin(), properties.end()}});
-    if (!verifies) return verifies.error();
-    http.enable_server_certificate_verification(*verifies);
-    // Without a path, httplib also trusts the system's CAs.
-    std::error_code error;
-    if (std::filesystem::is_regular_file(properties["ssl.ca.location"], error))
-        http.set_ca_cert_path(properties["ssl.ca.location"]);
-    return {};
+    return client::apply_tls_properties(context,
+                                        {.properties = {properties.begin(), properties.end()}});
 }
 
 Result<std::string> read_admin_token(const std::string& path) {
@@ -57,28 +38,34 @@ Result<std::string> read_admin_token(const std::string& path) {
 Result<AdminResponse> send_admin_request(const AdminEndpoint& admin, std::string_view method,
                                          const std::string& path, std::uint64_t timeout_ms) {
     const std::string request = fmt::format("{} {}{}", method, admin.url, path);
-    httplib::Client http(admin.url);
-    http.set_connection_timeout(kAdminConnectTimeout);
-    http.set_read_timeout(std::chrono::milliseconds(timeout_ms));
-    WALRUS_RETURN_IF_ERROR(configure_https(http, admin.tls_properties));
-    const auto send = [&] { return method == "POST" ? http.Post(path) : http.Get(path); };
+    http::HttpClient connection(
+        [&](ssl_ctx_st* context) { return configure_https(context, admin.tls_properties); });
+    http::HttpRequest message{.method = std::string(method),
+                              .url = admin.url + path,
+                              .timeout_ms = static_cast<std::uint32_t>(timeout_ms),
+                              .connect_timeout_ms = kAdminConnectTimeoutMs,
+                              .has_idle_timeout = true,
+                              .avoids_proxy = true};
     if (!admin.token_file.empty()) {
         const auto token = read_admin_token(admin.token_file);
         if (!token) return token.error();
-        http.set_bearer_token_auth(*token);
+        message.headers["authorization"] = "Bearer " + *token;
     }
-    auto received = send();
+    http::HttpFailure failure{};
+    auto received = connection.send(message, &failure);
     // The host token is on the broker's disk, which a fault can stall, so it is read only now.
     if (received && received->status == kHttpUnauthorized && admin.token_file.empty()) {
         if (const auto token = read_admin_token(admin.host_token_file)) {
-            http.set_bearer_token_auth(*token);
-            received = send();
+            message.headers["authorization"] = "Bearer " + *token;
+            received = connection.send(message, &failure);
         }
     }
-    if (!received)
-        return Error{Errc::kIo,
-                     fmt::format("{}: {}", request, httplib::to_string(received.error()))};
-    AdminResponse response{request, received->status, std::move(received->body)};
+    if (!received) {
+        // Only unusable TLS properties count as wrong credentials.
+        const Errc code = failure == http::HttpFailure::kOther ? received.error().code : Errc::kIo;
+        return Error{code, fmt::format("{}: {}", request, received.error().message)};
+    }
+    AdminResponse response{request, static_cast<int>(received->status), std::move(received->body)};
     if (response.status != kHttpUnauthorized && response.status != kHttpForbidden) return response;
     Error error = response.as_error(Errc::kInvalidArgument);
     error.message += admin.token_file.empty()

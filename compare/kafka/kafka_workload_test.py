@@ -253,6 +253,14 @@ class OnACluster(external.ClusterCase, HarnessCase):
         self.assertIn("the token is wrong",
                       self.bench(*options, self.write("other", "x" * 32), code=1))
 
+    def test_requests_to_workers_use_no_proxy(self):
+        with socket.socket() as closed:
+            closed.bind(("127.0.0.1", 0))
+            proxy = f"all_proxy=http://127.0.0.1:{closed.getsockname()[1]}"
+            self.harness("bench", self.address, *SHORT, "--workers", self.start_worker()[0],
+                         "--token-file", self.work / "token",
+                         prefix=("env", "no_proxy=", "NO_PROXY=", proxy))
+
     def test_a_worker_does_not_serve_plain_http(self):
         host, port = self.start_worker()[0].split(":")
         token = (self.work / "token").read_text().strip()

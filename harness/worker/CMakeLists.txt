@@ -4,5 +4,5 @@ walrus_room(harness_worker COLD
           worker_tls.cc
   DEPS         walrus::base walrus::harness_driver walrus::harness_streams
                nlohmann_json::nlohmann_json
-  PRIVATE_DEPS walrus::harness_report fmt::fmt walrus::httplib OpenSSL::SSL
+  PRIVATE_DEPS walrus::harness_report fmt::fmt walrus::http walrus::httplib OpenSSL::SSL
 )

@@ -14,7 +14,7 @@ namespace walrus::harness {
 
 // Raise the number when a route or a JSON type changes.
 inline constexpr const char* kWorkerRoutePrefix = "/walrus-worker/v1";
-inline constexpr const char* kSessionHeader = "Walrus-Session";
+inline constexpr const char* kSessionHeader = "walrus-session";
 inline constexpr int kDefaultWorkerPort = 7070;
 // A worker stops the load of a benchmark from which it has heard nothing for so long.
 inline constexpr std::uint64_t kSessionTimeoutNs = 10'000'000'000;

@@ -1,5 +1,4 @@
 #include <fmt/format.h>
-#include <httplib.h>
 
 #include <algorithm>
 #include <csignal>
@@ -12,6 +11,7 @@
 #include "harness/worker/stream_json.h"
 #include "harness/worker/worker.h"
 #include "harness/worker/worker_tls.h"
+#include "walrus/http/http_client.h"
 
 namespace walrus::harness {
 namespace {
@@ -19,7 +19,6 @@ namespace {
 constexpr std::uint64_t kHeartbeatNs = 2'000'000'000;
 constexpr std::uint64_t kRetryOpenNs = 100'000'000;
 constexpr int kClockSamples = 20;
-constexpr int kConnectTimeoutS = 5;
 constexpr int kShortTimeoutS = 30;
 constexpr int kLongTimeoutS = 600;  // For starting and stopping many clients.
 
@@ -28,26 +27,32 @@ class WorkerConnection {
 public:
     WorkerConnection(const WorkerAddress& address, const std::string& token)
         : name_(fmt::format("{}:{}", address.host, address.port)),
+          url_(address.host.find(':') == std::string::npos
+                   ? "https://" + name_
+                   : fmt::format("https://[{}]:{}", address.host, address.port)),
           key_(token),
-          client_(address.host, address.port) {
-        key_.secure_client(client_.ssl_context());
-        // The key authenticates the worker.  The library's own check would require a certificate.
-        client_.enable_server_certificate_verification(false);
-        client_.set_keep_alive(true);
-        client_.set_tcp_nodelay(true);
-        client_.set_connection_timeout(kConnectTimeoutS);
-    }
+          client_([this](ssl_ctx_st* context) {
+              key_.secure_client(context);
+              return Status();
+          }) {}
 
-    void set_session(const std::string& id) { client_.set_default_headers({{kSessionHeader, id}}); }
+    void set_session(const std::string& id) { headers_[kSessionHeader] = id; }
 
     // Fails with kBusy if the worker has another session.
     Result<std::string> post(const std::string& route, const std::string& body,
                              int timeout_s = kShortTimeoutS) {
-        client_.set_read_timeout(timeout_s);
-        client_.set_write_timeout(timeout_s);
-        const auto response = client_.Post(fmt::format("{}/{}", kWorkerRoutePrefix, route), body,
-                                           "application/octet-stream");
-        if (!response && response.error() == httplib::Error::SSLConnection) {
+        http::HttpFailure failure{};
+        const auto response =
+            client_.send({.method = "POST",
+                          .url = fmt::format("{}{}/{}", url_, kWorkerRoutePrefix, route),
+                          .headers = headers_,
+                          .body = body,
+                          .timeout_ms = static_cast<std::uint32_t>(timeout_s) * 1'000,
+                          .has_idle_timeout = true,
+                          .avoids_proxy = true},
+                         &failure);
+        if (failure == http::HttpFailure::kHandshake ||
+            failure == http::HttpFailure::kCertificate) {
             return Error{Errc::kIo,
                          fmt::format("the TLS handshake with worker {} failed, because the token "
                                      "is wrong or it is not a worker of this version; use the "
@@ -55,9 +60,9 @@ public:
                                      name_)};
         }
         if (!response) {
-            return Error{Errc::kIo, fmt::format("cannot reach worker {} ({} error); check that "
+            return Error{Errc::kIo, fmt::format("cannot reach worker {} ({}); check that "
                                                 "'walrus-harness worker' runs and listens there",
-                                                name_, httplib::to_string(response.error()))};
+                                                name_, response.error().message)};
         }
         if (response->status == 200) return response->body;
         const std::string reason = response->status == 404
@@ -90,8 +95,10 @@ public:
 
 private:
     const std::string name_;
+    const std::string url_;
+    http::Fields headers_ = {{"content-type", "application/octet-stream"}};
     WorkerKey key_;
-    httplib::SSLClient client_;
+    http::HttpClient client_;
 };
 
 class RemoteGenerator final : public LoadGenerator {

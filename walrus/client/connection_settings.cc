@@ -200,12 +200,11 @@ Result<ConnectionSettings> connection_settings(const KafkaOptions& options) {
     return settings;
 }
 
-Result<bool> apply_tls_properties(ssl_ctx_st* context, const KafkaOptions& options) {
+Status apply_tls_properties(ssl_ctx_st* context, const KafkaOptions& options) {
     const auto parsed = ParsedProperties::parse(options);
     if (!parsed) return parsed.error();
     net::trust_intermediate_authorities(context);
-    WALRUS_RETURN_IF_ERROR(configure_tls(context, *parsed));
-    return (*parsed)["enable.ssl.certificate.verification"] != "false";
+    return configure_tls(context, *parsed);
 }
 
 Result<TcpStream> open_stream(const Address& address, const ConnectionSettings& settings,

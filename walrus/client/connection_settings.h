@@ -36,8 +36,7 @@ Status add_properties(KafkaOptions& options, const std::vector<std::string>& ass
 Result<ConnectionSettings> connection_settings(const KafkaOptions& options);
 
 // Applies the ssl.* properties of `options` to a TLS context that another library owns.
-// Returns false if they turn the verification of the server's certificate off.
-Result<bool> apply_tls_properties(ssl_ctx_st* context, const KafkaOptions& options);
+Status apply_tls_properties(ssl_ctx_st* context, const KafkaOptions& options);
 
 // Connects, and completes the TLS handshake if there is one.  It does not authenticate.
 Result<TcpStream> open_stream(const Address& address, const ConnectionSettings& settings,

@@ -69,7 +69,9 @@ std::optional<WebAddress> parse_web_address(const std::string& url) {
         return std::nullopt;
     const std::string scheme = url_part(parsed.get(), CURLUPART_SCHEME);
     if (scheme != "http" && scheme != "https") return std::nullopt;
-    return WebAddress{scheme == "https", is_loopback_name(url_part(parsed.get(), CURLUPART_HOST))};
+    const std::string host = url_part(parsed.get(), CURLUPART_HOST);
+    return WebAddress{scheme == "https", is_loopback_name(host),
+                      host.starts_with('[') ? host.substr(1, host.size() - 2) : host};
 }
 
 }  // namespace walrus::http

@@ -18,6 +18,7 @@ std::string query_string(const std::map<std::string, std::string>& parameters);
 struct WebAddress {
     bool has_tls = false;
     bool is_loopback = false;
+    std::string host = {};  // An IPv6 address has no brackets.
 };
 // Returns nothing unless `url` is an http or https URL without a user name.  It uses the parser
 // that also decides where the request goes.

@@ -13,7 +13,7 @@ add_library(walrus_client_cli STATIC
 walrus_target(walrus_client_cli COLD)
 target_link_libraries(walrus_client_cli
   PUBLIC  walrus::client walrus::client_backup fmt::fmt nlohmann_json::nlohmann_json
-  PRIVATE walrus::wal_tool walrus::recovery CLI11::CLI11 PkgConfig::libedit walrus::httplib)
+  PRIVATE walrus::wal_tool walrus::recovery CLI11::CLI11 PkgConfig::libedit walrus::http)
 
 add_executable(walrus-cli main.cc)
 walrus_target(walrus-cli COLD)

@@ -4,7 +4,6 @@
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "walrus/base/result.h"
@@ -36,7 +35,5 @@ Result<HttpAnswer> http_post(const Address& address, const std::string& path,
                              const HttpOptions& options, const std::string& body = {});
 // Returns the error that an unsuccessful response stands for, with the broker's message.
 Error response_error(const HttpAnswer& response);
-// As a part of a path or query.
-std::string url_encoded(std::string_view text);
 
 }  // namespace walrus::client

@@ -10,6 +10,7 @@
 #include "walrus/client/cli/admin_http.h"
 #include "walrus/client/cli/print.h"
 #include "walrus/client/connection_settings.h"
+#include "walrus/http/url.h"
 #include "walrus/protocol/frame_decoder.h"
 #include "walrus/protocol/text_codec.h"
 
@@ -28,7 +29,8 @@ Error unexpected(const Context& context) {
 // too old for that, or if the principal may only read the topic.
 Result<bool> advance_cursor(const Context& context, const std::string& topic, std::int64_t offset) {
     constexpr int kAdvanceRetryMs = 100;
-    const std::string path = fmt::format("/v1/topics/{}/advance-cursor?to={}", topic, offset);
+    const std::string path =
+        fmt::format("/v1/topics/{}/advance-cursor?to={}", http::uri_encode(topic), offset);
     const std::uint64_t deadline_ns = TcpStream::deadline_ns(context.timeout_ms);
     while (true) {
         const auto response = context.post(path);

@@ -6,6 +6,7 @@
 #include "walrus/base/clock.h"
 #include "walrus/client/backup/fetch_pacer.h"
 #include "walrus/client/cli/print.h"
+#include "walrus/http/url.h"
 
 namespace walrus::client {
 namespace {
@@ -96,7 +97,7 @@ std::string StalledFetches::cause_of_failure(std::int32_t partition, std::int64_
     brief.timeout_ms = kStalledFetchTimeoutMs;
     const auto response =
         brief.get(fmt::format("/v1/topics/{}/messages?partition={}&offset={}&limit=1",
-                              url_encoded(topic_), partition, offset));
+                              http::uri_encode(topic_), partition, offset));
     return response && response->status == 500 ? response_error(*response).message : "";
 }
 

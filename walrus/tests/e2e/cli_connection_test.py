@@ -2,12 +2,14 @@
 """The subcommands of walrus-cli agree on connection settings, whichever client they use."""
 
 import os
+import socket
 import subprocess
 import unittest
 from pathlib import Path
 
 from lib.certificates import Authority
 from lib.one_and_three import SMALL
+from lib.ports import free_port
 from lib.server_case import ServerCase
 from lib.waiting import PATIENCE_S
 
@@ -80,6 +82,42 @@ class ConnectionSettings(ServerCase):
             self.assertEqual(self.exit_codes(tls, *properties), {0}, properties)
         self.timeout_s = 1
         self.assertNotIn(0, self.exit_codes(tls, f"ssl.ca.location={theirs.file}", *store))
+
+    def admin(self, address: str, *flags: str, **variables: str) -> tuple[int, str]:
+        done = subprocess.run([os.environ["WALRUS_CLI"], f"--timeout={PATIENCE_S}", "--admin",
+                               address, *flags, "cluster", "brokers"],
+                              env={**os.environ, **variables}, capture_output=True, text=True)
+        return done.returncode, done.stderr
+
+    def test_https_verifies_the_broker_and_uses_no_proxy(self) -> None:
+        ours, theirs = (Authority(Path(self.directory, name)) for name in ("ours", "theirs"))
+        certificate, key = ours.issue("broker")
+        server = self.start(*SMALL, "--client-tls=allowed", f"--client-tls-cert={certificate}",
+                            f"--client-tls-key={key}")
+        https, trust = f"https://{server.admin}", f"--tls-ca={ours.file}"
+        proxy = f"http://127.0.0.1:{free_port()}"  # Nothing listens there.
+        for address, *flags in ((server.admin,), (https, trust)):
+            self.assertEqual(self.admin(address, *flags, http_proxy=proxy, https_proxy=proxy,
+                                        no_proxy="", NO_PROXY=""), (0, ""))
+        system = {"SSL_CERT_FILE": str(ours.file)}
+        self.assertEqual(self.admin(https, **system), (0, ""))
+        for code, errors in (self.admin(https),
+                             self.admin(https, f"--tls-ca={theirs.file}", **system),
+                             self.admin(https, "-X", f"ssl.ca.pem={theirs.file.read_text()}",
+                                        **system),
+                             self.admin(https.replace("127.0.0.1", "localhost"), trust)):
+            self.assertEqual(code, 1, errors)
+            self.assertIn("does not match this address or is not signed by --tls-ca", errors)
+
+    def test_each_failure_of_an_admin_request_names_its_cause(self) -> None:
+        self.assertIn("the port is closed", self.admin(f"127.0.0.1:{free_port()}")[1])
+        self.assertIn("the TLS handshake failed",
+                      self.admin(f"https://{self.start(*SMALL).admin}")[1])
+        with socket.create_server(("127.0.0.1", 0)) as silent:
+            done = subprocess.run([os.environ["WALRUS_CLI"], "--timeout=1s", "--admin",
+                                   f"127.0.0.1:{silent.getsockname()[1]}", "cluster", "brokers"],
+                                  capture_output=True, text=True, timeout=PATIENCE_S)
+        self.assertIn("timed out", done.stderr)
 
 
 if __name__ == "__main__":

@@ -6,6 +6,7 @@
 
 #include "walrus/client/cli/checkpoints/polled_operation.h"
 #include "walrus/client/cli/verbs.h"
+#include "walrus/http/url.h"
 
 namespace walrus::client {
 namespace {
@@ -15,7 +16,7 @@ struct CheckpointArguments {
     std::string topic;
     bool is_presence_only = false;
 
-    std::string path() const { return "/v1/checkpoints/" + url_encoded(checkpoint); }
+    std::string path() const { return "/v1/checkpoints/" + http::uri_encode(checkpoint); }
 };
 
 std::string checkpoint_time(const Json& checkpoint) {
@@ -40,7 +41,7 @@ void print_incomplete(const Json& checkpoint) {
 
 ExitCode list_checkpoints(const Context& context, const CheckpointArguments& arguments) {
     const std::string query =
-        arguments.topic.empty() ? "" : "?topic=" + url_encoded(arguments.topic);
+        arguments.topic.empty() ? "" : "?topic=" + http::uri_encode(arguments.topic);
     const Result<Json> result =
         await_operation(context, context.get("/v1/checkpoints" + query), "reading the checkpoints");
     if (!result) return fail_operation(context, result.error());

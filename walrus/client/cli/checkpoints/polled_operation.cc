@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "walrus/base/clock.h"
+#include "walrus/http/url.h"
 
 namespace walrus::client {
 namespace {
@@ -33,7 +34,7 @@ Result<Json> poll_operation(const Context& context, Result<HttpAnswer> response,
                          fmt::format("{} has made no progress for {} s; run `walrus-cli doctor`, "
                                      "or increase --timeout",
                                      activity, wait_ms / 1000)};
-        response = context.get("/v1/operations/" + url_encoded(field_text(json, "operation")));
+        response = context.get("/v1/operations/" + http::uri_encode(field_text(json, "operation")));
         // A lost operation says nothing about the existence of its topic or checkpoint.
         if (response && response->status == 404)
             return Error{Errc::kClosed, response_error(*response).message};

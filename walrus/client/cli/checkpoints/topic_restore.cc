@@ -5,6 +5,7 @@
 
 #include "walrus/client/cli/checkpoints/polled_operation.h"
 #include "walrus/client/cli/verbs.h"
+#include "walrus/http/url.h"
 
 namespace walrus::client {
 namespace {
@@ -30,9 +31,9 @@ Result<std::string> topic_restore_path(const TopicRestoreArguments& arguments) {
         parameters["config." + config->first] = config->second;
     }
     std::string path = fmt::format("/v1/topics/{}/restore?with_groups={}",
-                                   url_encoded(arguments.topic), arguments.with_groups);
+                                   http::uri_encode(arguments.topic), arguments.with_groups);
     for (const auto& [name, value] : parameters)
-        path += fmt::format("&{}={}", url_encoded(name), url_encoded(value));
+        path += fmt::format("&{}={}", http::uri_encode(name), http::uri_encode(value));
     return path;
 }
 

@@ -18,6 +18,7 @@
 #include "walrus/client/cli/cluster/balance.h"
 #include "walrus/client/cli/cluster/unclean_seal.h"
 #include "walrus/client/cli/print.h"
+#include "walrus/http/url.h"
 
 namespace walrus::client {
 namespace {
@@ -56,7 +57,7 @@ std::string node_path(const OperateArguments& arguments, const char* verb) {
 
 std::string topic_path(const OperateArguments& arguments, const char* verb,
                        const std::string& query) {
-    return fmt::format("/v1/topics/{}/{}?partition={}{}", url_encoded(arguments.topic), verb,
+    return fmt::format("/v1/topics/{}/{}?partition={}{}", http::uri_encode(arguments.topic), verb,
                        arguments.partition, query);
 }
 

@@ -12,6 +12,7 @@
 #include "walrus/client/cli/admin_http.h"
 #include "walrus/client/cli/cluster/cluster_operate.h"
 #include "walrus/client/cli/print.h"
+#include "walrus/http/url.h"
 
 namespace walrus::client {
 namespace {
@@ -68,11 +69,11 @@ ExitCode run_unclean_seal(const Context& context, const UncleanSealArguments& ar
     if (arguments.reason.empty() && !arguments.is_dry_run)
         return context.usage("cluster unclean-seal requires --reason TEXT, or --dry-run");
     const auto path = [&](const char* operation) {
-        return fmt::format("/v1/topics/{}/{}?partition={}", url_encoded(arguments.topic), operation,
-                           arguments.partition);
+        return fmt::format("/v1/topics/{}/{}?partition={}", http::uri_encode(arguments.topic),
+                           operation, arguments.partition);
     };
     const auto naming = [](const BrokerIds& brokers) {
-        return "&brokers=" + url_encoded(fmt::format("{}", fmt::join(brokers, ",")));
+        return "&brokers=" + http::uri_encode(fmt::format("{}", fmt::join(brokers, ",")));
     };
     Result<Json> preview =
         post_operation(context, path("unclean-seal-preview") +
@@ -92,7 +93,7 @@ ExitCode run_unclean_seal(const Context& context, const UncleanSealArguments& ar
     }
     const Result<Json> done =
         post_operation(context, path("unclean-seal") + naming(brokers) +
-                                    "&reason=" + url_encoded(arguments.reason));
+                                    "&reason=" + http::uri_encode(arguments.reason));
     if (!done) return context.fail(done.error());
     (*preview)["message"] = field_text(*done, "message");
     context.json() ? print_json(context, *preview) : print_line("{}", field_text(*done, "message"));
