@@ -249,7 +249,7 @@ BundleCommands::BundleCommands(CLI::App& app, Prover* prover)
                        "bundle");
 
     a.verify = app.add_subcommand(
-        "verify", "Verify a bundle's checksums and recompute its reports from the raw results");
+        "verify", "Verify a bundle's checksums and recompute its figures from the raw results");
     a.verify->footer(kVerifyExamples);
     a.verify->add_option("bundle", a.bundle, "Bundle directory")->required();
 

@@ -115,19 +115,23 @@ TEST_F(ProofTest, AHistoryThatWasChangedDoesNotVerify) {
     EXPECT_THAT(outcome.output, HasSubstr("does not match the history"));
 }
 
-TEST_F(ProofTest, ABundleWithTheWordingOfAnEarlierVersionVerifies) {
+TEST_F(ProofTest, ABundleWithOtherWordingVerifiesButNotWithOtherFigures) {
     ASSERT_EQ(run(scenario("drop")).exit_code, 20);
-    const auto edit = [&](const std::string& name, const auto& change) {
-        auto document = nlohmann::json::parse(read_whole_file(bundle() + name).value_or(""));
-        change(document);
-        ASSERT_TRUE(write_whole_file(bundle() + name, document.dump()));
-    };
-    edit("/result.json", [](nlohmann::json& result) { result["runs"][0]["reasons"][0] = "old"; });
+    nlohmann::json reworded = result();
+    reworded["runs"][0]["reasons"][0] = "old";
+    ASSERT_TRUE(write_whole_file(bundle() + "/result.json", reworded.dump()));
     ASSERT_TRUE(write_whole_file(bundle() + "/report.md", "old"));
-    ASSERT_TRUE(write_manifest(bundle()));
     EXPECT_EQ(verb("verify").exit_code, 1);
-    edit("/manifest.json", [](nlohmann::json& manifest) { manifest["page_format"] = 4; });
+    ASSERT_TRUE(write_manifest(bundle()));
     EXPECT_EQ(verb("verify").exit_code, 0);
+
+    std::string page = read_whole_file(bundle() + "/report.html").value_or("");
+    page.insert(page.find_first_of("123456789", page.find("<h1>") + 4), "9");
+    ASSERT_TRUE(write_whole_file(bundle() + "/report.html", page));
+    ASSERT_TRUE(write_manifest(bundle()));
+    const ShellResult changed = verb("verify");
+    EXPECT_EQ(changed.exit_code, 1);
+    EXPECT_THAT(changed.output, HasSubstr("report.html: shows 'sut lost 9"));
 }
 
 TEST_F(ProofTest, AKilledHarnessLeavesAHistoryThatCanBeJudged) {

@@ -8,7 +8,7 @@ walrus_room(harness_report COLD
   HEADERS bundle.h chart_common.h charts.h comparison/compare.h escape.h expectations.h
           exports/exports.h figures.h
           html.h page_parts.h page_style.h result.h result_json.h schema.h summary.h svg.h
-          table_model.h tables.h run_summary.h client_bound.h
+          table_model.h tables.h run_summary.h client_bound.h wording.h
   SOURCES bundle.cc charts/chart_common.cc charts/dot_charts.cc charts/latency_chart.cc
           charts/load_chart.cc charts/time_charts.cc charts/winner_chart.cc comparison/compare.cc
           comparison/compare_text.cc consistency.cc escape.cc expectations.cc
@@ -16,7 +16,7 @@ walrus_room(harness_report COLD
           figures.cc html.cc page_overview.cc page_parts.cc page_style.cc result_json.cc
           fairness/fair_ratios.cc run_summary.cc fairness/steady_state.cc step_table.cc
           stream_table.cc summary.cc svg.cc table_model.cc table_remarks.cc tables.cc
-          ${CMAKE_CURRENT_BINARY_DIR}/schema.cc search_table.cc fairness/client_bound.cc
+          ${CMAKE_CURRENT_BINARY_DIR}/schema.cc search_table.cc fairness/client_bound.cc wording.cc
   DEPS         walrus::base walrus::harness_check walrus::harness_driver walrus::harness_metrics
                walrus::harness_scenario walrus::harness_stats walrus::harness_workload
                nlohmann_json::nlohmann_json

@@ -15,6 +15,7 @@
 #include "harness/report/html.h"
 #include "harness/report/result_json.h"
 #include "harness/report/tables.h"
+#include "harness/report/wording.h"
 
 namespace walrus::harness {
 namespace {
@@ -28,6 +29,8 @@ constexpr const char* kMarkdown = "report.md";
 constexpr const char* kPage = "report.html";
 constexpr const char* kManifest = "manifest.json";
 constexpr std::size_t kShownProblems = 10;  // Per file.
+// The manifest's `page_format`.  It is raised when the same result gives other figures or verdicts.
+constexpr int kFigureFormat = 11;
 constexpr int kLastFormatWithAllRatios = 6;
 constexpr int kFormatThatIgnoredUnfinishedWarmUps = 7;
 
@@ -58,24 +61,25 @@ Result<json> make_manifest(const std::string& directory) {
         if (!text) return text.error();
         files[name] = {{"size_bytes", text->size()}, {"sha256", sha256_hex(*text)}};
     }
-    return json{{"schema", kManifestSchema}, {"page_format", kPageFormat}, {"files", files}};
+    return json{{"schema", kManifestSchema}, {"page_format", kFigureFormat}, {"files", files}};
 }
 
-std::vector<std::string_view> lines_of(std::string_view text) {
-    std::vector<std::string_view> lines;
-    while (!text.empty()) {
-        const std::string_view line = text.substr(0, text.find('\n'));
-        lines.push_back(line);
-        text.remove_prefix(std::min(text.size(), line.size() + 1));
+// Returns the computed figures with the stored wording of their sentences.
+json with_stored_wording(json computed, const json& stored) {
+    constexpr std::array kSentences = {"/workload",          "/skipped",           "/no_verdict",
+                                       "/anomalies",         "/warnings/",         "/warming_up",
+                                       "/saturated",         "/client_limit",      "/no_ratio",
+                                       "/unfinished_search", "/quorum_difference", "/cut_short"};
+    for (const json& change : json::diff(computed, stored)) {
+        const std::string path = change.at("path");
+        const auto is_in_path = [&](const char* key) {
+            return path.find(key) != std::string::npos;
+        };
+        if (change.at("op") != "replace" || std::ranges::none_of(kSentences, is_in_path)) continue;
+        json& sentence = computed.at(json::json_pointer(path));
+        if (is_rewording(change.at("value"), sentence)) sentence = change.at("value");
     }
-    return lines;
-}
-
-std::string excerpt(std::string_view line, std::size_t from) {
-    constexpr std::size_t kBefore = 60;
-    constexpr std::size_t kLength = 160;
-    const std::size_t begin = from > kBefore ? from - kBefore : 0;
-    return std::string(line.substr(begin, kLength));
+    return computed;
 }
 
 // Everything that verification finds, and how it looks for it.
@@ -95,9 +99,9 @@ public:
         for (const std::string& what : contradictions(*result)) problem(kResult, what);
         check_scenario(json::parse(*text).at("scenario"));
         const std::vector<Line> lines = summarise(*result);
-        check_figures(figures_json(*result, is_older() ? summarise_as_then(*result) : lines));
-        check_text(kMarkdown, render_markdown(*result, lines));
-        check_text(kPage, render_html(*result, lines));
+        check_figures(figures_json(*result, found_.is_older ? summarise_as_then(*result) : lines));
+        verify_pages(directory_, render_markdown(*result, lines), render_html(*result, lines),
+                     found_);
         return found_;
     }
 
@@ -126,6 +130,13 @@ private:
             return {};
         }
         page_format_ = manifest.value("page_format", 0);
+        found_.is_older = page_format_ > 0 && page_format_ < kFigureFormat;
+        if (page_format_ > kFigureFormat) {
+            problem(kManifest,
+                    fmt::format("has page format {}, this program writes {}; verify with "
+                                "the program that wrote it, or {}",
+                                page_format_, kFigureFormat, kRewrite));
+        }
         const auto now = make_manifest(directory_);
         if (!now) return now.error();
         compare_hashes(manifest.at("files"), now->at("files"));
@@ -170,13 +181,12 @@ private:
             problem(kFigures, "is not JSON");
             return;
         }
-        const json& expected = is_older() ? as_then(computed, stored) : computed;
+        const json expected =
+            with_stored_wording(found_.is_older ? as_then(computed, stored) : computed, stored);
         for (const std::string& what : json_differences(expected, stored, kShownProblems)) {
             problem(kFigures, what);
         }
     }
-
-    bool is_older() const { return page_format_ > 0 && page_format_ < kPageFormat; }
 
     // Returns the lines with the ratios that the bundle's page format gave.
     std::vector<Line> summarise_as_then(RunResult result) const {
@@ -224,44 +234,6 @@ private:
         return computed;
     }
 
-    void check_text(const std::string& name, const std::string& rendered) {
-        const auto stored = read_whole_file(directory_ + "/" + name);
-        if (!stored) {
-            problem(name, fmt::format("the file is missing; {}", kRewrite));
-            return;
-        }
-        if (*stored == rendered) return;
-        if (is_older()) {
-            found_.notes.push_back(
-                fmt::format("{}: matches the manifest; it was not regenerated, because it has page "
-                            "format {} and this program writes {}",
-                            name, page_format_, kPageFormat));
-            return;
-        }
-        if (page_format_ != 0 && page_format_ != kPageFormat) {
-            problem(name, fmt::format("has page format {}, this program writes {}; verify with the "
-                                      "program that wrote it, or {}",
-                                      page_format_, kPageFormat, kRewrite));
-            return;
-        }
-        const std::vector<std::string_view> found = lines_of(*stored);
-        const std::vector<std::string_view> expected = lines_of(rendered);
-        std::size_t shown = 0;
-        for (std::size_t i = 0; i < std::min(found.size(), expected.size()); ++i) {
-            if (found[i] == expected[i] || ++shown > kShownProblems) continue;
-            const auto differ = std::ranges::mismatch(found[i], expected[i]);
-            const auto at = static_cast<std::size_t>(differ.in1 - found[i].begin());
-            problem(name, fmt::format("line {}: is '{}', recomputed '{}'", i + 1,
-                                      excerpt(found[i], at), excerpt(expected[i], at)));
-        }
-        if (found.size() != expected.size()) {
-            problem(name,
-                    fmt::format("has {} lines, recomputed {}", found.size(), expected.size()));
-        } else if (shown == 0) {
-            problem(name, "differs in its last line break");
-        }
-    }
-
     const std::string directory_;
     int page_format_ = 0;
     Verification found_;
@@ -306,6 +278,25 @@ Status write_manifest(const std::string& bundle_directory) {
     const auto manifest = make_manifest(bundle_directory);
     if (!manifest) return manifest.error();
     return write_whole_file(bundle_directory + "/" + kManifest, manifest->dump(1) + "\n");
+}
+
+void verify_pages(const std::string& bundle_directory, const std::string& markdown,
+                  const std::string& html, Verification& found) {
+    for (const bool is_html : {false, true}) {
+        const std::string name = is_html ? kPage : kMarkdown;
+        const auto stored = read_whole_file(fmt::format("{}/{}", bundle_directory, name));
+        if (!stored) {
+            found.problems.push_back(fmt::format("{}: the file is missing; {}", name, kRewrite));
+        } else if (found.is_older) {
+            found.notes.push_back(
+                name + ": checked by its checksum only, because an earlier version wrote it");
+        } else {
+            auto changes = changed_figures(*stored, is_html ? html : markdown, is_html);
+            changes.resize(std::min(changes.size(), kShownProblems));
+            for (const std::string& change : changes)
+                found.problems.push_back(fmt::format("{}: {}", name, change));
+        }
+    }
 }
 
 Result<Verification> verify_manifest(const std::string& bundle_directory) {

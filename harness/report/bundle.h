@@ -28,6 +28,7 @@ struct Verification {
     std::vector<std::string> notes;     // What could not be compared, and is no problem.
     std::size_t files = 0;              // Compared with the manifest.
     std::size_t figures = 0;            // Computed again.
+    bool is_older = false;  // An earlier version wrote the bundle, and printed other figures.
 
     bool ok() const { return problems.empty(); }
 };
@@ -40,6 +41,10 @@ Result<Verification> verify_bundle(const std::string& bundle_directory);
 // For bundles of other kinds, which compute their figures themselves: the manifest alone.
 Status write_manifest(const std::string& bundle_directory);
 Result<Verification> verify_manifest(const std::string& bundle_directory);
+// Adds to `found` the figures of report.md and report.html that differ from those in `markdown` and
+// `html`.  Wording and markup are not compared.  `found` is a result of verify_manifest().
+void verify_pages(const std::string& bundle_directory, const std::string& markdown,
+                  const std::string& html, Verification& found);
 
 // Lower-case hexadecimal.
 std::string sha256_hex(std::string_view data);

@@ -115,8 +115,8 @@ TEST_F(BundleTest, AChangedRawNumberThatFiguresComeFromIsFoundBehindANewManifest
     renew_manifest();
     const auto found = problems();
     EXPECT_THAT(found, Contains(StartsWith("figures.json: /lines/0/figures/figure/value: is ")));
-    EXPECT_THAT(found, Contains(StartsWith("report.html: line ")));
-    EXPECT_THAT(found, Contains(StartsWith("report.md: line ")));
+    EXPECT_THAT(found, Contains(StartsWith("report.html: shows ")));
+    EXPECT_THAT(found, Contains(StartsWith("report.md: shows ")));
 }
 
 TEST_F(BundleTest, AChangedCountIsFoundEvenWhenEverythingWasMadeAnew) {
@@ -163,13 +163,41 @@ TEST_F(BundleTest, AChangedNumberOnThePageIsFoundWithItsPlace) {
     change("report.html", ">2,040<", ">3,040<");
     EXPECT_THAT(problems(), Contains(StartsWith("report.html: was changed")));
     renew_manifest();
-    EXPECT_THAT(problems(), ::testing::ElementsAre(HasSubstr(">3,040<")));
+    EXPECT_THAT(problems(), ::testing::ElementsAre(::testing::MatchesRegex(
+                                "report.html: shows '.*3,040.*', recomputed '.*2,040.*'")));
 }
 
-TEST_F(BundleTest, AChangedCurveOnThePageIsFound) {
-    change("report.html", "<path class=\"curve s0\" d=\"M", "<path class=\"curve s0\" d=\"M1");
+TEST_F(BundleTest, AChangedNumberInTheMarkdownReportIsFoundBehindANewManifest) {
+    change("report.md", "| 2,040 |", "| 12,040.5 |");
     renew_manifest();
-    EXPECT_THAT(problems(), ::testing::ElementsAre(StartsWith("report.html: line ")));
+    EXPECT_THAT(problems(), ::testing::ElementsAre(HasSubstr("| 12,040.5 |")));
+}
+
+TEST_F(BundleTest, AChangedCurveOnThePageIsFoundByItsHash) {
+    change("report.html", "<path class=\"curve s0\" d=\"M", "<path class=\"curve s0\" d=\"M1");
+    EXPECT_THAT(problems(), ::testing::ElementsAre(StartsWith("report.html: was changed")));
+}
+
+TEST_F(BundleTest, ABundleWithOtherWordingAndMarkupVerifies) {
+    change("report.html", "Terms on this page", "The 8 terms");
+    change("report.html", "max-width: 1180px", "max-width: 900px");
+    change("report.html", "<footer>", "<footer><p>Made in 2 steps.</p>");
+    change("report.md", "| system |", "| broker |");
+    change_json("figures.json", [](json& figures) { figures["lines"][0]["workload"] = "other"; });
+    renew_manifest();
+    EXPECT_THAT(problems(), IsEmpty());
+}
+
+TEST_F(BundleTest, AChangedVerdictOrNumberOfASentenceIsNoRewording) {
+    change_json("figures.json", [](json& figures) {
+        json& line = figures["lines"][0];
+        std::string workload = line["workload"];
+        line["workload"] = workload.insert(workload.find_first_of("123456789"), "9");
+        line["verdict"] = "slower";
+    });
+    renew_manifest();
+    EXPECT_THAT(problems(), ::testing::ElementsAre(HasSubstr("/lines/0/verdict: is "),
+                                                   HasSubstr("/lines/0/workload: is ")));
 }
 
 // Each is followed by a new report, which hides what hashes and figures would show.
@@ -233,9 +261,7 @@ TEST_F(BundleTest, ABundleWithoutReportSaysHowToMakeOne) {
     EXPECT_THAT(problems(), Contains(HasSubstr("walrus-harness report --write")));
 }
 
-TEST_F(BundleTest, APageOfAnotherFormatIsNotComparedWordByWord) {
-    change("report.html", "<main>", "<main> ");
-    renew_manifest();
+TEST_F(BundleTest, ABundleOfALaterFormatNeedsTheProgramThatWroteIt) {
     change_json("manifest.json", [](json& manifest) { manifest["page_format"] = 99; });
     EXPECT_THAT(problems(), ::testing::ElementsAre(HasSubstr("has page format 99")));
 }

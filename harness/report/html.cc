@@ -263,9 +263,7 @@ std::string foot(const RunResult& result, const std::vector<Line>& lines) {
 }  // namespace
 
 std::string render_html(const RunResult& result, const std::vector<Line>& lines) {
-    std::string text =
-        page_begin(result.scenario.title,
-                   fmt::format("<meta name=\"walrus-page-format\" content=\"{}\">\n", kPageFormat));
+    std::string text = page_begin(result.scenario.title, "");
     const PageOverview overview = page_overview(result, lines);
     text += overview.html;
     for (const Table& table : make_tables(result, lines)) {

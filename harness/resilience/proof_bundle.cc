@@ -7,7 +7,7 @@
 
 #include "harness/driver/file_descriptor.h"
 #include "harness/report/escape.h"
-#include "harness/report/html.h"
+#include "harness/report/wording.h"
 #include "harness/resilience/run_page.h"
 
 namespace walrus::harness {
@@ -35,20 +35,13 @@ std::string markdown_of(const ProofResult& result) {
                        markdown_code_block(result_text(result)));
 }
 
-// Returns true if an earlier version wrote the bundle.  Its sentences and pages are worded
-// differently.
-bool has_older_wording(const std::string& bundle) {
-    const json manifest =
-        json::parse(read_whole_file(bundle + "/manifest.json").value_or(""), nullptr, false);
-    if (!manifest.is_object()) return false;
-    const json format = manifest.value("page_format", json());
-    return format.is_number_integer() && format > 0 && format < kPageFormat;
-}
-
-// Returns true if the JSON pointer `path` names a sentence of a judgement.
-bool is_sentence(const std::string& path) {
-    return path.find("/reasons/") != std::string::npos ||
-           path.find("/examples/") != std::string::npos;
+// Returns true if two values at the JSON pointer `path` of a judgement are the same sentence.
+bool is_same_sentence(const std::string& path, const json& stored, const json& computed,
+                      bool is_older) {
+    if (path.find("/reasons/") != std::string::npos || path.find("/examples/") != std::string::npos)
+        return is_older || is_rewording(stored, computed);
+    return (path.ends_with("/detail") || path.ends_with("/slow_client")) &&
+           is_rewording(stored, computed);
 }
 
 }  // namespace
@@ -155,24 +148,17 @@ Result<Verification> verify_proof(const std::string& bundle) {
     if (!document) return document.error();
     const json computed = runs_json(*again);
     found->figures = computed.flatten().size();
-    const json difference = json::diff(document->at("runs"), computed);
-    const bool is_older = has_older_wording(bundle);
-    for (const json& step : difference) {
-        if (is_older && step.at("op") == "replace" && is_sentence(step.value("path", ""))) continue;
-        found->problems.push_back(fmt::format("result.json: /runs{}: does not match the history",
-                                              step.value("path", "")));
+    const json& stored = document->at("runs");
+    for (const json& step : json::diff(stored, computed)) {
+        const std::string path = step.at("path");
+        if (step.at("op") == "replace" &&
+            is_same_sentence(path, stored.at(json::json_pointer(path)), step.at("value"),
+                             found->is_older))
+            continue;
+        found->problems.push_back(
+            fmt::format("result.json: /runs{}: does not match the history", path));
     }
-    if (is_older) {
-        found->notes.emplace_back(
-            "report.md and report.html were checked against the manifest only, because an earlier "
-            "version wrote them");
-        return found;
-    }
-    for (const auto& [name, text] : {std::pair{"report.md", markdown_of(*again)},
-                                     std::pair{"report.html", render_run_page(*again)}}) {
-        if (read_whole_file(bundle + "/" + name).value_or("") == text) continue;
-        found->problems.push_back(fmt::format("{}: does not match the history", name));
-    }
+    verify_pages(bundle, markdown_of(*again), render_run_page(*again), *found);
     return found;
 }
 

@@ -56,7 +56,7 @@ bool is_proof_bundle(const std::string& bundle);
 Result<ResilienceScenario> scenario_of_bundle(const std::string& bundle);
 // Judges its histories again, from nothing but them and the scenario.
 Result<ProofResult> judge_bundle(const std::string& bundle);
-// Hashes every file, judges every history again and compares with result.json and the reports.
+// Hashes every file, judges every history again and compares with the stored figures.
 Result<Verification> verify_proof(const std::string& bundle);
 
 }  // namespace walrus::harness
