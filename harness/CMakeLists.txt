@@ -75,7 +75,7 @@ if(WALRUS_BUILD_TESTS)
 
   walrus_harness_script_test(harness.schema report/schema_test.py ${PROJECT_SOURCE_DIR})
   walrus_harness_script_test(harness.page report/browser_test.py
-                             ${PROJECT_SOURCE_DIR}/results/reference/2026-11-23-engine-quick)
+                             ${CMAKE_CURRENT_BINARY_DIR}/report/released/2026-11-23-engine-quick)
   walrus_harness_script_test(harness.scenario_files cli/scenario_files_test.py
                              ${PROJECT_SOURCE_DIR})
   # It checks the published data, which takes more than 15 minutes with sanitizers.

@@ -37,7 +37,7 @@ Examples:
 
 constexpr const char* kVerifyExamples = R"(
 Examples:
-  walrus-harness verify results/reference/*-engine-quick
+  walrus-harness verify results/reference/*-engine-long
   walrus-harness -o json verify BUNDLE
 
 Exit codes: 0 all files and numbers match the raw results, 1 a mismatch, 2 no bundle.)";

@@ -28,9 +28,13 @@ walrus_room(harness_report COLD
   TEST_DEPS    walrus::testing
 )
 if(WALRUS_BUILD_TESTS)
+  # Bundles that earlier versions wrote.  They must always open and verify.
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS testdata/released_bundles.tar.xz)
+  file(ARCHIVE_EXTRACT INPUT ${CMAKE_CURRENT_SOURCE_DIR}/testdata/released_bundles.tar.xz
+       DESTINATION ${CMAKE_CURRENT_BINARY_DIR}/released)
   walrus_build_paths(walrus_harness_report_test
     WALRUS_GOLDEN_DIRECTORY=${CMAKE_CURRENT_SOURCE_DIR}/testdata
-    WALRUS_REFERENCE_DIRECTORY=${PROJECT_SOURCE_DIR}/results/reference)
+    WALRUS_RELEASED_BUNDLES=${CMAKE_CURRENT_BINARY_DIR}/released)
   if(WALRUS_SANITIZE)
     # GCC 12 with sanitizers takes the inside of std::regex for uninitialised.
     set_source_files_properties(page_test.cc PROPERTIES COMPILE_OPTIONS -Wno-maybe-uninitialized)

@@ -266,14 +266,15 @@ TEST_F(BundleTest, ABundleOfALaterFormatNeedsTheProgramThatWroteIt) {
     EXPECT_THAT(problems(), ::testing::ElementsAre(HasSubstr("has page format 99")));
 }
 
-// Its figures are computed again all the same.
-TEST(Bundle, OneOfAnEarlierFormatVerifies) {
-    const std::string bundle = std::string(WALRUS_REFERENCE_DIRECTORY) + "/2026-12-19-system-quick";
-    const auto verification = verify_bundle(bundle);
-    ASSERT_TRUE(verification) << verification.error().message;
-    EXPECT_THAT(verification->problems, IsEmpty());
-    EXPECT_EQ(verification->notes.size(), 2u);
-    EXPECT_GT(verification->figures, 100u);
+// Their figures are computed again all the same.
+TEST(Bundle, ThoseOfAnEarlierFormatVerify) {
+    for (const char* name : {"/2026-11-23-engine-quick", "/2026-12-19-system-quick"}) {
+        const auto verification = verify_bundle(std::string(WALRUS_RELEASED_BUNDLES) + name);
+        ASSERT_TRUE(verification) << verification.error().message;
+        EXPECT_THAT(verification->problems, IsEmpty()) << name;
+        EXPECT_EQ(verification->notes.size(), 2u);
+        EXPECT_GT(verification->figures, 100u);
+    }
 }
 
 TEST_F(BundleTest, ADamagedResultAndANonexistentBundleAreErrors) {

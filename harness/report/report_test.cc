@@ -382,7 +382,7 @@ TEST(ResultJson, KeepsEveryFigureOfOpenLoopsSearchesAndReaders) {
 
 // As the first version wrote them, before keys were added.
 TEST(ResultJson, BundlesOfTheFirstVersionStayReadable) {
-    const auto text = read_whole_file(std::string(WALRUS_REFERENCE_DIRECTORY) +
+    const auto text = read_whole_file(std::string(WALRUS_RELEASED_BUNDLES) +
                                       "/2026-11-23-engine-quick/result.json");
     ASSERT_TRUE(text) << text.error().message;
     const auto result = parse_result(*text);

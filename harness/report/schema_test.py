@@ -11,6 +11,7 @@ import json
 import re
 import subprocess
 import sys
+import tarfile
 import tempfile
 import unittest
 from pathlib import Path
@@ -97,6 +98,13 @@ class SchemaTest(unittest.TestCase):
         self.assertTrue(bundles)
         for bundle in bundles:
             self.assertEqual(self.problems(json.loads(bundle.read_text())), [], bundle)
+
+    def test_the_bundles_of_earlier_versions_are_valid(self):
+        with tarfile.open(project / "harness/report/testdata/released_bundles.tar.xz") as archive:
+            names = [name for name in archive.getnames() if name.endswith("/result.json")]
+            self.assertTrue(names)
+            for name in names:
+                self.assertEqual(self.problems(json.load(archive.extractfile(name))), [], name)
 
     def test_a_fresh_result_is_valid_and_nothing_else_may_be_in_it(self):
         result = self.fresh_result()
