@@ -141,7 +141,7 @@ TEST(GateResultTest, TheCommentLeadsWithTheVerdictAndSaysHowToAcceptALoss) {
     EXPECT_THAT(
         text,
         StartsWith("**Performance: 1 regression**\n\n| changed or inconclusive | base | head "
-                   "| change \\[95 %\\] | verdict |\n|---|--:|--:|--:|---|\n| engine, disk | "
+                   "| change \\[95 %\\] | verdict |\n|:--|--:|--:|--:|:--|\n| engine, disk | "
                    "2,000 records/s | 1,760 records/s | -12.0 % \\[-12, -12\\] | regressed |\n"));
     EXPECT_THAT(text, HasSubstr("Perf-Accept: engine-disk 13% REASON"));
     // What is as it was comes once, folded.

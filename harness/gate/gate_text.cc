@@ -96,21 +96,20 @@ std::vector<Measured> costs_of(const GateResult& result) {
     return lines;
 }
 
-std::string markdown_table(const std::string& title, const std::vector<Measured>& lines,
-                           bool with_errors) {
-    if (lines.empty()) return "";
-    Cells titles = kTitles;
-    titles[0] = title;
-    if (with_errors) titles.emplace_back(kErrorsTitle);
-    std::string text = "\n" + markdown_row(titles) + "|";
-    for (std::size_t i = 0; i < titles.size(); ++i) text += i >= 1 && i <= 3 ? "--:|" : "---|";
-    text += "\n";
+std::string gate_table_markdown(const std::vector<Cells>& rows) {
+    return rows.size() < 2 ? "" : "\n" + markdown_table(rows, "lrrrll");
+}
+
+std::string measured_markdown(const std::string& title, const std::vector<Measured>& lines,
+                              bool with_errors) {
+    std::vector<Cells> rows = {kTitles};
+    rows[0][0] = title;
+    if (with_errors) rows[0].emplace_back(kErrorsTitle);
     for (const Measured& line : lines) {
-        Cells cells = with_errors ? cells_without_errors(line) : line.cells;
-        if (with_errors) cells.push_back(line.errors);
-        text += markdown_row(cells);
+        rows.push_back(with_errors ? cells_without_errors(line) : line.cells);
+        if (with_errors) rows.back().push_back(line.errors);
     }
-    return text;
+    return gate_table_markdown(rows);
 }
 
 // Returns `text` up to its explanation.  If it has one, adds `text` to `notes` and refers to it.
@@ -178,14 +177,6 @@ std::vector<Cells> unjudged_table(const GateResult& result) {
                          std::isfinite(change) ? percent(change) : "", shown.reason});
     }
     return table;
-}
-
-std::string unjudged_markdown(const GateResult& result) {
-    const std::vector<Cells> table = unjudged_table(result);
-    if (table.empty()) return "";
-    std::string text = "\n" + markdown_row(table.front()) + "|---|--:|--:|--:|---|\n";
-    for (std::size_t i = 1; i < table.size(); ++i) text += markdown_row(table[i]);
-    return text;
 }
 
 // Returns a sentence for each expectation, followed by the notes.
@@ -272,14 +263,14 @@ std::string gate_markdown(const GateResult& result) {
         std::ranges::copy_if(*lines, std::back_inserter(notable), &Measured::notable);
     }
     std::string text = fmt::format("**Performance: {}**\n", gate_headline(result));
-    text += markdown_table("changed or inconclusive", notable, false) + how_to_accept(result);
-    text += unjudged_markdown(result);
+    text += measured_markdown("changed or inconclusive", notable, false) + how_to_accept(result);
+    text += gate_table_markdown(unjudged_table(result));
     for (const std::string& note : remarks_of(result)) text += "\n" + markdown_text(note) + "\n";
     text +=
         fmt::format("\n<details><summary>All results: {} timed rows, {} costs per {}</summary>\n",
                     rows.size(), costs.size(), result.cost_unit);
-    text += markdown_table("row", rows, has_pairs(result)) +
-            markdown_table("cost per " + result.cost_unit, costs, false);
+    text += measured_markdown("row", rows, has_pairs(result)) +
+            measured_markdown("cost per " + result.cost_unit, costs, false);
     return text + fmt::format("\n{} against {}, {}. To repeat it:\n\n{}</details>\n",
                               markdown_text(revision_text(result.head)),
                               markdown_text(revision_text(result.base)),

@@ -46,10 +46,18 @@ std::string markdown_text(std::string_view text) {
     return escaped;
 }
 
-std::string markdown_row(const std::vector<std::string>& cells) {
-    std::string row = "|";
-    for (const std::string& cell : cells) row += " " + markdown_text(cell) + " |";
-    return row + "\n";
+std::string markdown_table(const std::vector<std::vector<std::string>>& rows,
+                           std::string_view alignment) {
+    std::string text;
+    for (const std::vector<std::string>& row : rows) {
+        std::string rule = "|";
+        for (std::size_t i = 0; i < rows.front().size(); ++i) {
+            text += fmt::format("| {} ", i < row.size() ? markdown_text(row[i]) : "");
+            rule += i < alignment.size() && alignment[i] == 'l' ? ":--|" : "--:|";
+        }
+        text += &row == rows.data() ? "|\n" + rule + "\n" : "|\n";
+    }
+    return text;
 }
 
 std::string markdown_code_block(std::string_view text) {

@@ -11,8 +11,10 @@ namespace walrus::harness {
 // in a heading, a paragraph, a list item and a table cell.
 std::string markdown_text(std::string_view text);
 
-// Returns one row of a Markdown table, with its line break.
-std::string markdown_row(const std::vector<std::string>& cells);
+// Returns a Markdown table whose first row has the titles.  `alignment` has an 'l' or an 'r' for
+// each column.  Further columns are aligned to the right, and missing cells are empty.
+std::string markdown_table(const std::vector<std::vector<std::string>>& rows,
+                           std::string_view alignment);
 
 // Returns a fenced code block that contains `text`.  No line of `text` can close the fence.
 std::string markdown_code_block(std::string_view text);

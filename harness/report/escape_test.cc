@@ -40,5 +40,10 @@ TEST(Escape, CsvFieldsAreNeverFormulas) {
     EXPECT_EQ(csv_text("a-b"), "a-b");
 }
 
+TEST(MarkdownTable, EscapesAndAlignsItsCells) {
+    EXPECT_EQ(markdown_table({{"name", "count"}, {"a|b", "1"}, {"short"}}, "l"),
+              "| name | count |\n|:--|--:|\n| a\\|b | 1 |\n| short |  |\n");
+}
+
 }  // namespace
 }  // namespace walrus::harness

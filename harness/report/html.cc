@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <map>
 #include <numeric>
-#include <utility>
 
 #include "harness/report/chart_common.h"
 #include "harness/report/figures.h"
@@ -18,9 +17,8 @@
 namespace walrus::harness {
 namespace {
 
-// One <td> to a line of text, so that a changed number is found by its line.
-std::string cell_html(const RunResult& result, const Line& line, const Cell& cell,
-                      const Column& column) {
+HtmlCell cell_html(const RunResult& result, const Line& line, const Cell& cell,
+                   const Column& column) {
     std::string classes = column.left ? "left" : "";
     if (column.compares) classes += " compares";
     if (cell.figure == "figure") classes += " figure";
@@ -45,14 +43,11 @@ std::string cell_html(const RunResult& result, const Line& line, const Cell& cel
     if (column.title == "verdict" && !line.no_verdict.empty()) {
         attributes = fmt::format(" title=\"{}\"", escape_xml(line.no_verdict));
     }
-    const std::string swatch =
-        column.title == "system"
-            ? fmt::format("<span class=\"swatch\" style=\"background:var(--{})\"></span>",
-                          system_class(style_of(result, line.system)))
-            : "";
-    return fmt::format("<td class=\"{}\" data-label=\"{}\"{}>{}{}</td>\n", classes,
-                       escape_xml(column.full_title()), attributes, swatch,
-                       escape_xml(with_signs(cell.text)));
+    return {.text = with_signs(cell.text),
+            .classes = classes,
+            .markup = column.title == "system" ? system_swatch(style_of(result, line.system)) : "",
+            .attributes =
+                fmt::format(" data-label=\"{}\"{}", escape_xml(column.full_title()), attributes)};
 }
 
 // Returns the indexes of the columns in the order of the page, where the verdict comes second so
@@ -66,63 +61,57 @@ std::vector<std::size_t> column_order(const Table& table) {
     return order;
 }
 
-std::string table_head_html(const Table& table, const std::vector<std::size_t>& order) {
-    std::string groups;
-    std::string titles;
-    std::size_t span = 0;
-    for (std::size_t i = 0; i < order.size(); ++i) {
-        const Column& column = table.columns[order[i]];
-        titles += fmt::format("<th class=\"{}\">{}</th>\n", column.left ? "left" : "",
-                              escape_xml(column.title));
-        ++span;
-        if (i + 1 < order.size() && table.columns[order[i + 1]].group == column.group) continue;
-        groups += fmt::format("<th colspan=\"{}\">{}</th>\n", std::exchange(span, 0),
-                              escape_xml(column.group));
+std::vector<HtmlRow> table_head(const Table& table, const std::vector<std::size_t>& order) {
+    HtmlRow groups{.classes = "groups"};
+    HtmlRow titles;
+    for (const std::size_t i : order) {
+        const Column& column = table.columns[i];
+        titles.cells.push_back({column.title, column.left ? "left" : ""});
+        if (groups.cells.empty() || groups.cells.back().text != column.group)
+            groups.cells.push_back({.text = column.group, .columns = 0});
+        ++groups.cells.back().columns;
     }
-    return fmt::format("<thead>{}<tr>\n{}</tr></thead>\n",
-                       table.is_stream ? "<tr class=\"groups\">\n" + groups + "</tr>" : "", titles);
+    return table.is_stream ? std::vector{groups, titles} : std::vector{titles};
 }
 
 std::string table_html(const RunResult& result, const Table& table) {
     const std::vector<std::size_t> order = column_order(table);
-    std::string text = "<div class=\"card\"><table class=\"results\">\n" +
-                       table_head_html(table, order) + "<tbody>\n";
+    std::vector<HtmlRow> rows;
     for (const TableLine& line : table.lines) {
-        if (!line.heading.empty()) {
-            text += fmt::format("<tr class=\"row-head\"><td colspan=\"{}\">{}</td></tr>\n",
-                                order.size(), escape_xml(line.heading));
-        }
-        text += "<tr>\n";
+        if (!line.heading.empty())
+            rows.push_back({{{.text = line.heading, .columns = order.size()}}, "row-head"});
+        HtmlRow& row = rows.emplace_back();
         for (const std::size_t i : order) {
             const Cell cell = i < line.cells.size() ? line.cells[i] : Cell{};
-            text += cell_html(result, *line.line, cell, table.columns[i]);
+            row.cells.push_back(cell_html(result, *line.line, cell, table.columns[i]));
         }
-        text += "</tr>\n";
         const std::string comparison = table.is_stream ? stream_comparison(*line.line) : "";
         if (comparison.empty()) continue;
-        text +=
-            fmt::format("<tr class=\"ratios\"><td colspan=\"{}\"{}>{}</td></tr>\n", order.size(),
-                        mark_attributes(mark_of(result, *line.line, "quotient", "")),
-                        escape_xml(with_signs(comparison)));
+        const HtmlCell ratios{
+            .text = with_signs(comparison),
+            .attributes = mark_attributes(mark_of(result, *line.line, "quotient", "")),
+            .columns = order.size()};
+        rows.push_back({{ratios}, "ratios"});
     }
-    return text + "</tbody></table></div>\n";
+    return fmt::format("<div class=\"card\">{}</div>\n",
+                       html_table("results", table_head(table, order), rows));
 }
 
 std::string steps_html(const Table& table) {
     if (table.steps.empty()) return "";
-    std::string text = fmt::format(
-        "<div class=\"card\" data-source=\"/rows/{}/systems\"><table class=\"results\">\n",
-        table.lines.front().line->row_index);
-    for (const std::vector<std::string>& row : table.steps) {
-        const char* tag = &row == table.steps.data() ? "th" : "td";
-        text += "<tr>";
-        for (const std::string& cell : row) {
-            text += fmt::format("<{0} class=\"{1}\">{2}</{0}>", tag,
-                                &cell == row.data() ? "left" : "", escape_xml(with_signs(cell)));
+    std::vector<HtmlRow> rows;
+    for (const std::vector<std::string>& step : table.steps) {
+        std::vector<HtmlCell>& cells = rows.emplace_back().cells;
+        for (const std::string& text : step) {
+            const std::string& title = table.steps.front()[cells.size()];
+            cells.push_back({.text = with_signs(text),
+                             .classes = cells.empty() ? "left" : "",
+                             .attributes = fmt::format(" data-label=\"{}\"", escape_xml(title))});
         }
-        text += "</tr>\n";
     }
-    return text + "</table></div>\n";
+    return fmt::format("<div class=\"card\" data-source=\"/rows/{}/systems\">{}</div>\n",
+                       table.lines.front().line->row_index,
+                       html_table("results", {rows.front()}, {rows.begin() + 1, rows.end()}));
 }
 
 std::string setups_html(const Table& table) {
@@ -195,13 +184,11 @@ std::string section(const RunResult& result, const Table& table, bool with_row_c
 
 std::string settings_html(const std::string& title, const Settings& settings,
                           const std::string& source) {
-    std::string text = fmt::format("<details data-source=\"{}\"><summary>{}</summary><table>\n",
-                                   escape_xml(source), escape_xml(title));
-    for (const auto& [name, value] : settings) {
-        text += fmt::format("<tr><td class=\"left muted\">{}</td><td class=\"left\">{}</td></tr>\n",
-                            escape_xml(name), escape_xml(value));
-    }
-    return text + "</table></details>\n";
+    std::vector<HtmlRow> rows;
+    for (const auto& [name, value] : settings)
+        rows.push_back({.cells = {{name, "left muted"}, {value, "left"}}});
+    return fmt::format("<details data-source=\"{}\"><summary>{}</summary>{}</details>\n",
+                       escape_xml(source), escape_xml(title), html_table("", {}, rows));
 }
 
 // The live settings of each system, once per different set.
@@ -263,13 +250,12 @@ std::string foot(const RunResult& result, const std::vector<Line>& lines) {
 }  // namespace
 
 std::string render_html(const RunResult& result, const std::vector<Line>& lines) {
-    std::string text = page_begin(result.scenario.title, "");
     const PageOverview overview = page_overview(result, lines);
-    text += overview.html;
+    std::string text = overview.html;
     for (const Table& table : make_tables(result, lines)) {
         text += section(result, table, !overview.has_row_charts);
     }
-    return text + foot(result, lines) + page_end();
+    return html_page(result.scenario.title, text + foot(result, lines));
 }
 
 }  // namespace walrus::harness

@@ -58,9 +58,8 @@ std::string search_tables_text(const RunResult& result) {
 std::string search_tables_markdown(const RunResult& result) {
     std::string text;
     for (const SearchTable& table : search_tables(result)) {
-        text += fmt::format("\n### {}\n\n{}|--:|--:|--:|:--|:--|\n", markdown_text(table.title),
-                            markdown_row(table.rows.front()));
-        for (std::size_t i = 1; i < table.rows.size(); ++i) text += markdown_row(table.rows[i]);
+        text += fmt::format("\n### {}\n\n{}", markdown_text(table.title),
+                            markdown_table(table.rows, "rrrll"));
     }
     return text;
 }

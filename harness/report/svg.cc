@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <utility>
 
 namespace walrus::harness {
 namespace {
@@ -84,10 +85,28 @@ std::string mark_attributes(const Mark& mark) {
     return text;
 }
 
-Svg::Svg(double width, double height, const std::string& title, std::string_view classes)
-    : text_(fmt::format("<svg{} viewBox=\"0 0 {} {}\" role=\"img\" aria-label=\"{}\">\n",
-                        classes.empty() ? "" : fmt::format(" class=\"{}\"", classes), width, height,
-                        escape_xml(title))) {}
+std::string svg_root(double width, double height, std::string_view title,
+                     std::string_view attributes, std::string_view content) {
+    return fmt::format("<svg{} viewBox=\"0 0 {} {}\" role=\"img\" aria-label=\"{}\">\n{}</svg>\n",
+                       attributes, width, height, escape_xml(title), content);
+}
+
+std::string svg_file(double width, double height, std::string_view title,
+                     std::string_view content) {
+    const std::string size = fmt::format(R"(width="{}" height="{}")", width, height);
+    return svg_root(
+        width, height, title,
+        fmt::format(R"( xmlns="http://www.w3.org/2000/svg" {} font-family="sans-serif")"
+                    R"( font-size="13" fill="#1f2328")",
+                    size),
+        fmt::format("<rect class=\"backdrop\" {} rx=\"10\" fill=\"#fff\"/>\n{}", size, content));
+}
+
+Svg::Svg(double width, double height, std::string title, std::string_view classes)
+    : width_(width),
+      height_(height),
+      title_(std::move(title)),
+      attributes_(classes.empty() ? "" : fmt::format(" class=\"{}\"", classes)) {}
 
 void Svg::line(Point from, Point to, std::string_view classes) {
     text_ += fmt::format("<path class=\"{}\" d=\"M{:.1f} {:.1f}L{:.1f} {:.1f}\"/>\n", classes,

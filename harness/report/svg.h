@@ -42,10 +42,17 @@ struct Mark {
 // ` data-figure="..." data-source="..."`, as far as there are any.
 std::string mark_attributes(const Mark& mark);
 
+// Returns an <svg> element.  `title` is text for screen readers, `attributes` start with a space,
+// and `content` is SVG.
+std::string svg_root(double width, double height, std::string_view title,
+                     std::string_view attributes, std::string_view content);
+// Returns a picture for a file of its own.  It has a background, so it is readable on any page.
+std::string svg_file(double width, double height, std::string_view title, std::string_view content);
+
 // One drawing; coordinates are those of its view box.  Styles are classes of the page.
 class Svg {
 public:
-    Svg(double width, double height, const std::string& title, std::string_view classes = "");
+    Svg(double width, double height, std::string title, std::string_view classes = "");
 
     void line(Point from, Point to, std::string_view classes);
     void path(const std::vector<Point>& points, std::string_view classes);
@@ -56,9 +63,14 @@ public:
     // An invisible place that shows the mark's title.
     void target(Point centre, double radius, const Mark& mark);
 
-    std::string finish() const { return text_ + "</svg>\n"; }
+    const std::string& content() const { return text_; }
+    std::string finish() const { return svg_root(width_, height_, title_, attributes_, text_); }
 
 private:
+    double width_;
+    double height_;
+    std::string title_;
+    std::string attributes_;
     std::string text_;
 };
 

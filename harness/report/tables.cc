@@ -44,35 +44,20 @@ std::string table_text(const Table& table) {
     return text;
 }
 
-std::string markdown_table(const Table& table) {
+std::string results_markdown(const Table& table) {
     const bool has_headings = !table.lines.front().heading.empty();
-    std::string text = has_headings ? "| workload |" : "|";
-    std::string rule = has_headings ? "|:--|" : "|";
+    std::vector<std::vector<std::string>> rows(1);
+    if (has_headings) rows[0].emplace_back("workload");
+    std::string alignment = has_headings ? "l" : "";
     for (const Column& column : table.columns) {
-        text += " " + markdown_text(column.full_title()) + " |";
-        rule += column.left ? ":--|" : "--:|";
+        rows[0].push_back(column.full_title());
+        alignment += column.left ? 'l' : 'r';
     }
-    text += "\n" + rule + "\n";
     for (const TableLine& line : table.lines) {
-        text += has_headings ? "| " + markdown_text(line.heading) + " |" : "|";
-        for (std::size_t i = 0; i < table.columns.size(); ++i) {
-            text += " " + (i < line.cells.size() ? markdown_text(line.cells[i].text) : "") + " |";
-        }
-        text += "\n";
+        std::vector<std::string>& row = rows.emplace_back(has_headings ? 1U : 0U, line.heading);
+        for (const Cell& cell : line.cells) row.push_back(cell.text);
     }
-    return text;
-}
-
-std::string markdown_steps(const Table& table) {
-    std::string text;
-    for (const std::vector<std::string>& row : table.steps) {
-        text += "\n|";
-        for (const std::string& cell : row) text += " " + markdown_text(cell) + " |";
-        if (&row != table.steps.data()) continue;
-        text += "\n|:--|";
-        for (std::size_t i = 1; i < row.size(); ++i) text += "--:|";
-    }
-    return text.empty() ? "" : text + "\n";
+    return markdown_table(rows, alignment);
 }
 
 constexpr std::size_t kTerminalColumns = 120;
@@ -177,16 +162,14 @@ std::string expectations_text(const std::vector<ExpectationOutcome>& outcomes) {
 
 std::string expectations_markdown(const std::vector<ExpectationOutcome>& outcomes) {
     if (outcomes.empty()) return "";
-    std::string text = fmt::format(
-        "\n### {}\n\n| outcome | expectation | measured | workload | system |\n"
-        "|:--|:--|--:|:--|:--|\n",
-        expectations_summary(outcomes));
+    std::vector<std::vector<std::string>> rows = {
+        {"outcome", "expectation", "measured", "workload", "system"}};
     for (const ExpectationOutcome& outcome : outcomes) {
-        text += fmt::format("| {} | {} | {} | {} | {} |\n", outcome.met ? "met" : "**missed**",
-                            markdown_text(outcome.expectation), markdown_text(outcome.measured),
-                            markdown_text(outcome.row), markdown_text(outcome.system));
+        rows.push_back({outcome.met ? "met" : "MISSED", outcome.expectation, outcome.measured,
+                        outcome.row, outcome.system});
     }
-    return text;
+    return fmt::format("\n### {}\n\n{}", expectations_summary(outcomes),
+                       markdown_table(rows, "llrll"));
 }
 
 }  // namespace
@@ -258,7 +241,8 @@ std::string render_markdown(const RunResult& result, const std::vector<Line>& li
         text += fmt::format("\n### {}\n\n", table.banner());
         if (!table.floor.empty()) text += table.floor + "\n\n";
         for (const std::string& fact : table.facts) text += markdown_text(fact) + "\n\n";
-        text += markdown_table(table) + markdown_steps(table);
+        text += results_markdown(table);
+        if (!table.steps.empty()) text += "\n" + markdown_table(table.steps, "l");
         if (!table.settings.empty() || !table.remarks.empty()) text += "\n";
         for (const std::string& setting : table.settings) {
             text += "- " + markdown_text(setting) + "\n";

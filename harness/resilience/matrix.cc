@@ -4,23 +4,16 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <filesystem>
 #include <nlohmann/json.hpp>
 
 #include "harness/driver/settings.h"
-#include "harness/report/page_style.h"
-#include "harness/report/svg.h"
 #include "harness/report/tables.h"
+#include "harness/resilience/page_frame.h"
 
 namespace walrus::harness {
 namespace {
 
 using nlohmann::json;
-
-// Words, not figures: they wrap, so that the whole table is seen.
-constexpr std::string_view kMatrixStyle =
-    "th,td{text-align:left;white-space:normal;vertical-align:top}"
-    "th:first-child,td:first-child{white-space:nowrap}";
 
 std::uint64_t caught_among(const std::vector<MatrixRow>& rows) {
     return static_cast<std::uint64_t>(std::ranges::count(rows, true, &MatrixRow::caught));
@@ -109,29 +102,26 @@ json matrix_json(const std::vector<MatrixRow>& rows) {
 }
 
 std::string matrix_page(const std::vector<MatrixRow>& rows, const std::string& directory) {
-    std::string text = fmt::format(
-        "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n<meta "
-        "name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n<title>Mutation "
-        "matrix</title>\n<style>{}{}</style>\n</head>\n<body>\n<main>\n<header>\n<div "
-        "class=\"eyebrow\">walrus-harness resilience report</div>\n<h1>Mutation matrix: {} of {} "
-        "defects caught</h1>\n<p class=\"muted\">Each row is a server with one deliberate defect. "
-        "It is caught when its scenario finds exactly the expected anomalies in it, and none in "
-        "the unmodified server.</p>\n</header>\n<section class=\"class\">\n<div "
-        "class=\"scroll\"><table>\n<tr><th>defect</th><th>caught</th><th>description</"
-        "th><th>expected</th><th>found</th><th>controls</th></tr>\n",
-        page_style(), kMatrixStyle, caught_among(rows), rows.size());
+    std::vector<HtmlRow> lines;
     for (const MatrixRow& row : rows) {
-        std::error_code error;
-        const std::string link =
-            std::filesystem::relative(row.bundle, directory, error).string() + "/report.html";
-        text += fmt::format(
-            "<tr><td><a href=\"{}\">{}</a></td><td class=\"{}\">{}</td><td>{}</td><td>{}</td>"
-            "<td>{}</td><td>{}</td></tr>\n",
-            escape_xml(link), escape_xml(row.defect), row.caught ? "faster" : "slower",
-            row.caught ? "yes" : escape_xml("NO: " + row.why_not), escape_xml(row.title),
-            names(row.expected), names(row.found), escape_xml(row.controls));
+        lines.emplace_back().cells = {
+            {.markup = report_link(row.defect, row.bundle, directory)},
+            row.caught ? HtmlCell{"yes", "faster"} : HtmlCell{"NO: " + row.why_not, "slower"},
+            {row.title},
+            {names(row.expected)},
+            {names(row.found)},
+            {row.controls}};
     }
-    return text + "</table></div>\n</section>\n</main>\n</body>\n</html>\n";
+    const bool has_passed = caught_among(rows) == rows.size();
+    return framed_page(
+        {fmt::format("{} of {} defects caught", caught_among(rows), rows.size()),
+         has_passed ? "passed" : "failed", has_passed ? Severity::kPassed : Severity::kViolation},
+        "Mutation matrix",
+        "<p class=\"muted\">Each row is a server with one deliberate defect. It is caught when its "
+        "scenario finds exactly the expected anomalies in it, and none in the unmodified "
+        "server.</p>\n" +
+            boxed_table({"defect", "caught", "description", "expected", "found", "controls"},
+                        lines));
 }
 
 }  // namespace walrus::harness

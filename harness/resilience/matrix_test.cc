@@ -49,6 +49,11 @@ TEST(MutationMatrix, ADefectIsCaughtWhenOnlyTheDefectiveServerShowsIt) {
     EXPECT_THAT(matrix_text({row}), HasSubstr("1 of 1 defects were caught"));
     EXPECT_EQ(matrix_json({row})["caught"], 1);
     EXPECT_THAT(matrix_page({row}, "out"), HasSubstr("href=\"1/report.html\""));
+    MatrixRow odd = row;
+    odd.bundle = "out/a#b";
+    odd.defect = odd.title = odd.controls = odd.expected[0] = "<x>";
+    EXPECT_THAT(matrix_page({odd}, "out"), HasSubstr("href=\"a%23b/report.html\""));
+    EXPECT_THAT(matrix_page({odd}, "out"), ::testing::Not(HasSubstr("<x>")));
 }
 
 TEST(MutationMatrix, ADefectThatShowedNothingWasNotCaught) {

@@ -2,7 +2,9 @@
 
 #include <fmt/format.h>
 
-#include "harness/report/page_style.h"
+#include <cctype>
+#include <filesystem>
+
 #include "harness/report/svg.h"
 
 namespace walrus::harness {
@@ -53,7 +55,9 @@ svg.r-narrow { display: none; max-width: 520px; }
   vertical-align: top; }
 .r-table td { border-top: 1px solid var(--grid); }
 .r-table small { display: block; color: var(--muted); font-weight: 400; }
-.r-table td[class] { color: var(--tone); font-weight: 600; }
+.r-table td[class*="r-"] { color: var(--tone); font-weight: 600; }
+.r-table td.path { overflow-wrap: anywhere; }
+.r-table svg { max-width: 200px; height: 8px; margin: 4px 0; }
 .r-table td.r-violation { background: var(--alarm-bg); color: var(--alarm-ink); }
 .r-run { display: grid; grid-template-columns: 1fr 340px; gap: 6px 20px; align-items: center;
   margin: 8px 0; padding: 10px 16px; border-left: 6px solid var(--tone); overflow-wrap: anywhere; }
@@ -70,14 +74,32 @@ details li { overflow-wrap: anywhere; }
 
 std::string framed_page(const RunHeadline& headline, const std::string& title,
                         const std::string& body) {
-    return fmt::format(
-        "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n"
-        "<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n"
-        "<title>{0}</title>\n<style>{1}{2}</style>\n</head>\n<body>\n<main>\n"
-        "<header class=\"r-verdict {3}\">\n<h1>{4}</h1>\n"
-        "<p><span class=\"r-outcome\">{5}</span>{0}</p>\n</header>\n{6}</main>\n</body>\n</html>\n",
-        escape_xml(title), page_style(), kResilienceStyle, severity_class(headline.severity),
-        escape_xml(headline.sentence), escape_xml(headline.outcome), body);
+    const std::string header = fmt::format(
+        "<header class=\"r-verdict {}\">\n<h1>{}</h1>\n"
+        "<p><span class=\"r-outcome\">{}</span>{}</p>\n</header>\n",
+        severity_class(headline.severity), escape_xml(headline.sentence),
+        escape_xml(headline.outcome), escape_xml(title));
+    return html_page(title, header + body, kResilienceStyle);
+}
+
+std::string boxed_table(const std::vector<std::string>& titles, const std::vector<HtmlRow>& rows) {
+    if (rows.empty()) return "";
+    HtmlRow head;
+    for (const std::string& title : titles) head.cells.push_back({title});
+    return fmt::format("<div class=\"r-box\">{}</div>\n", html_table("r-table", {head}, rows));
+}
+
+std::string report_link(const std::string& name, const std::string& bundle,
+                        const std::string& directory) {
+    std::error_code error;
+    std::string url;
+    // A scenario's name may contain characters such as '#'.
+    for (const char c : std::filesystem::relative(bundle, directory, error).string()) {
+        const auto byte = static_cast<unsigned char>(c);
+        const bool is_plain = std::isalnum(byte) != 0 || c == '/' || c == '-' || c == '.';
+        url += is_plain ? std::string(1, c) : fmt::format("%{:02X}", byte);
+    }
+    return fmt::format(R"(<a href="{}/report.html">{}</a>)", url, escape_xml(name));
 }
 
 std::string_view severity_class(Severity severity) {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "harness/driver/settings.h"
+#include "harness/report/page_parts.h"
 #include "harness/report/svg.h"
 #include "harness/resilience/history/loss_explanation.h"
 #include "walrus/base/printable.h"
@@ -21,13 +22,14 @@ constexpr std::uint64_t kFileBarWidth = 200;
 struct ChangeRow {
     std::uint64_t lost_records = 0;
     std::uint64_t bytes = 0;
-    std::string html;
+    HtmlRow html;
 };
 
 // Draws the file as a bar in which the discarded ranges are marked.
 std::string file_bar(const UnsyncedFile& file) {
     const std::uint64_t size = std::max({file.size_before, file.size_after, std::uint64_t{1}});
-    std::string marks;
+    std::string marks =
+        fmt::format(R"(<rect class="r-area r-kept" width="{}" height="8"/>)", kFileBarWidth);
     std::uint64_t drawn = 0;
     for (const ByteRange& range : file.discarded) {
         const std::uint64_t begin = std::min(range.begin * kFileBarWidth / size, kFileBarWidth - 2);
@@ -37,21 +39,17 @@ std::string file_bar(const UnsyncedFile& file) {
                              end - begin);
         drawn = end;
     }
-    return fmt::format(
-        R"(<svg viewBox="0 0 {0} 8" preserveAspectRatio="none" aria-hidden="true" )"
-        R"(style="display:block;width:100%;max-width:{0}px;height:8px;margin:4px 0">)"
-        R"(<rect class="r-area r-kept" width="{0}" height="8"/>{1}</svg>)",
-        kFileBarWidth, marks);
+    return svg_root(kFileBarWidth, 8, "The discarded parts of the file",
+                    R"( preserveAspectRatio="none")", marks);
 }
 
-std::string change_row(const std::string& path, const std::string& change_html,
-                       const SyncState& sync, std::uint64_t lost_records) {
-    return fmt::format(
-        "<tr><td style=\"overflow-wrap:anywhere\"><b>{}</b><small>{}</small></td>"
-        "<td style=\"overflow-wrap:anywhere\">{}</td><td{}>{}</td></tr>\n",
-        escape_xml(path), escape_xml(last_sync_text(sync)), change_html,
-        lost_records > 0 ? " class=\"r-violation\"" : "",
-        lost_records > 0 ? format_count(lost_records) : "");
+HtmlRow change_row(const std::string& path, const std::string& change_html, const std::string& note,
+                   const SyncState& sync, std::uint64_t lost_records) {
+    return {
+        .cells = {
+            {.classes = "path", .note = last_sync_text(sync), .markup = html_element("b", path)},
+            {.classes = "path", .note = note, .markup = change_html},
+            lost_records > 0 ? HtmlCell{format_count(lost_records), "r-violation"} : HtmlCell{}}};
 }
 
 // Returns a row for each file and each directory change, those with lost records first.
@@ -62,14 +60,15 @@ std::vector<ChangeRow> change_rows(const PowerCutRecord& cut, const LossExplanat
     }
     std::vector<ChangeRow> rows;
     for (const UnsyncedFile& file : cut.files) {
-        const std::string change = fmt::format(
-            "{}{}<small>size {} before, {} after</small>", discarded_text(file), file_bar(file),
-            format_bytes(file.size_before), format_bytes(file.size_after));
+        const std::string sizes =
+            fmt::format("size {} before, {} after", format_bytes(file.size_before),
+                        format_bytes(file.size_after));
         const std::uint64_t lost = lost_in[file.path];
         rows.push_back(
             {lost, file.discarded_bytes(),
              change_row(printable(file.path) + (file.was_removed ? " (an earlier file)" : ""),
-                        change, file.sync, lost)});
+                        escape_xml(discarded_text(file)) + file_bar(file), sizes, file.sync,
+                        lost)});
     }
     for (const RevertedChange& change : cut.changes) {
         const std::string& name = change.new_path.empty() ? change.path : change.new_path;
@@ -77,12 +76,11 @@ std::vector<ChangeRow> change_rows(const PowerCutRecord& cut, const LossExplanat
         for (auto below = lost_in.lower_bound(name + "/");
              below != lost_in.end() && below->first.starts_with(name + "/"); ++below)
             lost += below->second;
-        const std::string html =
-            fmt::format("{}<small>{} before the cut</small>", escape_xml(reverted_text(change)),
-                        format_duration(change.ago_ns));
         rows.push_back(
             {lost, 0,
-             change_row(printable(change.directory) + "/", html, change.directory_sync, lost)});
+             change_row(printable(change.directory) + "/", escape_xml(reverted_text(change)),
+                        format_duration(change.ago_ns) + " before the cut", change.directory_sync,
+                        lost)});
     }
     std::ranges::stable_sort(rows, std::greater(), [](const ChangeRow& row) {
         return std::pair(row.lost_records, row.bytes);
@@ -91,11 +89,10 @@ std::vector<ChangeRow> change_rows(const PowerCutRecord& cut, const LossExplanat
 }
 
 std::string change_table(const std::vector<ChangeRow>& rows, std::size_t begin, std::size_t end) {
-    std::string html =
-        "<table class=\"r-table\">\n<tr><th>File or directory</th><th>Discarded</th>"
-        "<th>Lost records</th></tr>\n";
-    for (std::size_t i = begin; i < end; ++i) html += rows[i].html;
-    return html + "</table>\n";
+    std::vector<HtmlRow> body;
+    for (std::size_t i = begin; i < end; ++i) body.push_back(rows[i].html);
+    const HtmlRow head{.cells = {{"File or directory"}, {"Discarded"}, {"Lost records"}}};
+    return html_table("r-table", {head}, body);
 }
 
 std::string cut_box(const PowerCutRecord& cut, const LossExplanation& explanation) {

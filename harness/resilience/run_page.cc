@@ -74,22 +74,20 @@ std::string anomaly_total(const ProofRun& run, AnomalyKind kind) {
         "in {} sent", with_noun(verdict.acknowledged + verdict.failed + verdict.unknown, "record"));
 }
 
-std::string toned_cell(Severity severity, const std::string& html) {
-    return fmt::format("<td class=\"{}\">{}</td>", severity_class(severity), html);
+HtmlCell toned_cell(Severity severity, const std::string& text, const std::string& note = "") {
+    return {text, std::string(severity_class(severity)), note};
 }
 
-std::string anomaly_cell(const ProofRun& run, AnomalyKind kind) {
+HtmlCell anomaly_cell(const ProofRun& run, AnomalyKind kind) {
     const HistoryVerdict& verdict = run.judgement.verdict;
     if (verdict[kind].count == 0) {
-        if (verdict.unread_topics.empty()) return toned_cell(Severity::kPassed, "&#10003; none");
-        return toned_cell(Severity::kUnproven,
-                          "none found<small>not every partition was read</small>");
+        if (verdict.unread_topics.empty()) return toned_cell(Severity::kPassed, "\u2713 none");
+        return toned_cell(Severity::kUnproven, "none found", "not every partition was read");
     }
-    const bool expected = is_expected(run, kind);
-    return toned_cell(expected ? Severity::kUnproven : Severity::kViolation,
-                      fmt::format("{}{} {}{}", expected ? "" : "&#10007; ",
-                                  format_count(verdict[kind].count), anomaly_total(run, kind),
-                                  expected ? "<small>allowed by the scenario</small>" : ""));
+    const std::string count = format_count(verdict[kind].count) + " " + anomaly_total(run, kind);
+    return is_expected(run, kind)
+               ? toned_cell(Severity::kUnproven, count, "allowed by the scenario")
+               : toned_cell(Severity::kViolation, "\u2717 " + count);
 }
 
 // Returns false if the workload cannot have the anomaly, so that a tick would mean nothing.
@@ -114,23 +112,21 @@ bool can_occur(const ProofRun& run, AnomalyKind kind) {
 }
 
 // Returns the longest time that any fault of the run took.
-std::string longest_cell(const ProofRun& run, std::optional<std::uint64_t> FaultFigures::*time) {
+HtmlCell longest_cell(const ProofRun& run, std::optional<std::uint64_t> FaultFigures::*time) {
     std::uint64_t longest_ns = 0;
     for (const FaultFigures& fault : run.judgement.recovery.faults) {
-        if (!(fault.*time)) return "<td>never</td>";
+        if (!(fault.*time)) return {"never"};
         longest_ns = std::max(longest_ns, *(fault.*time));
     }
-    return fmt::format("<td>{}</td>",
-                       run.history.faults.empty() ? "no fault" : format_duration(longest_ns));
+    return {run.history.faults.empty() ? "no fault" : format_duration(longest_ns)};
 }
 
-std::string limit_cell(const ProofRun& run, const AvailabilityKey& key) {
+HtmlCell limit_cell(const ProofRun& run, const AvailabilityKey& key) {
     const AvailabilityValue& found = run.judgement.availability->values.at(key.measure);
     const Severity severity = found.verdict == LimitVerdict::kMet      ? Severity::kPassed
                               : found.verdict == LimitVerdict::kMissed ? Severity::kViolation
                                                                        : Severity::kUnproven;
-    return toned_cell(severity, fmt::format("{}<small>{}</small>", measured_text(key, found),
-                                            limit_text(key, found)));
+    return toned_cell(severity, measured_text(key, found), limit_text(key, found));
 }
 
 // Returns the chart of availability over time, or "" if the run did not measure it.
@@ -148,13 +144,13 @@ std::string availability_figure(const ProofRun& run) {
 
 // Returns one table with a row for each check and a column for each system.
 std::string checks_table(const PageRuns& runs) {
-    std::string html = "<div class=\"r-box\"><table class=\"r-table\">\n<tr><th>Check</th>";
-    for (const ProofRun* run : runs) html += fmt::format("<th>{}</th>", escape_xml(run->system));
-    html += "</tr>\n";
+    std::vector<std::string> titles = {"Check"};
+    for (const ProofRun* run : runs) titles.push_back(run->system);
+    std::vector<HtmlRow> rows;
     const auto add_row = [&](std::string_view name, std::string_view meaning, const auto& cell) {
-        html += fmt::format("<tr><td><b>{}</b><small>{}</small></td>", name, meaning);
-        for (const ProofRun* run : runs) html += cell(*run);
-        html += "</tr>\n";
+        std::vector<HtmlCell>& cells = rows.emplace_back().cells;
+        cells.push_back({.note = std::string(meaning), .markup = html_element("b", name)});
+        for (const ProofRun* run : runs) cells.push_back(cell(*run));
     };
     add_row("Outcome", "", [](const ProofRun& run) {
         const RunHeadline headline = headline_of(run);
@@ -171,8 +167,7 @@ std::string checks_table(const PageRuns& runs) {
             continue;
         add_row(anomaly_name(kind), anomaly_meaning(kind), [&](const ProofRun& run) {
             if (can_occur(run, kind)) return anomaly_cell(run, kind);
-            return std::string(i < kShareAnomalyKinds ? "<td>does not apply</td>"
-                                                      : "<td>none found</td>");
+            return HtmlCell{i < kShareAnomalyKinds ? "does not apply" : "none found"};
         });
     }
     if (std::ranges::any_of(runs,
@@ -183,7 +178,7 @@ std::string checks_table(const PageRuns& runs) {
         add_row("Recovery", "longest time from the start of healing until consumers caught up",
                 [](const ProofRun& run) { return longest_cell(run, &FaultFigures::recovered_ns); });
     }
-    return html + "</table></div>\n";
+    return boxed_table(titles, rows);
 }
 
 // Returns the name of the promise that an anomaly breaks.
@@ -218,7 +213,7 @@ std::string_view promise_broken_by(AnomalyKind kind, const History& history) {
 }
 
 // Returns a cell that says whether the promise was checked, and which anomalies broke it.
-std::string promise_cell(const ProofRun& run, const PromiseCheck& promise) {
+HtmlCell promise_cell(const ProofRun& run, const PromiseCheck& promise) {
     const HistoryVerdict& verdict = run.judgement.verdict;
     const bool is_power_cut =
         run.history.final_crash && run.history.final_crash->kind == "power-loss";
@@ -234,40 +229,37 @@ std::string promise_cell(const ProofRun& run, const PromiseCheck& promise) {
         is_allowed = is_allowed && is_expected(run, kind);
     }
     if (!anomalies.empty()) {
-        return toned_cell(
-            is_allowed ? Severity::kUnproven : Severity::kViolation,
-            fmt::format("{}broken<small>{}{}</small>", is_allowed ? "" : "&#10007; ",
-                        fmt::join(anomalies, ", "), is_allowed ? ", allowed by the scenario" : ""));
+        const std::string note = fmt::format("{}", fmt::join(anomalies, ", "));
+        return is_allowed
+                   ? toned_cell(Severity::kUnproven, "broken", note + ", allowed by the scenario")
+                   : toned_cell(Severity::kViolation, "\u2717 broken", note);
     }
     if (promise.is_checked && promise.name == "final_kill" && has_final_loss)
-        return toned_cell(Severity::kUnproven, "unknown<small>the power cut lost records</small>");
+        return toned_cell(Severity::kUnproven, "unknown", "the power cut lost records");
     if (promise.is_checked && promise.name == "partitions" &&
         verdict[AnomalyKind::kPhantom].count > 0)
-        return toned_cell(Severity::kUnproven,
-                          "unknown<small>a phantom may be a record of another partition</small>");
-    return fmt::format("<td>{}<small>{}</small></td>",
-                       promise.is_checked ? "checked" : "<i>not checked</i>",
-                       escape_xml(promise.detail));
+        return toned_cell(Severity::kUnproven, "unknown",
+                          "a phantom may be a record of another partition");
+    return {.note = promise.detail,
+            .markup = promise.is_checked ? "checked" : "<i>not checked</i>"};
 }
 
 // Returns a table that says which promises were checked for each system, or "" for an older bundle.
 std::string promises_table(const PageRuns& runs) {
-    std::string head = "<tr><th>Promise</th>";
-    std::vector<std::string> rows;
+    std::vector<std::string> titles = {"Promise"};
+    std::vector<HtmlRow> rows;
     for (const ProofRun* run : runs) {
-        head += fmt::format("<th>{}, durability class {}</th>", escape_xml(run->system),
-                            durability_name(run->history.header.durability));
+        titles.push_back(fmt::format("{}, durability class {}", run->system,
+                                     durability_name(run->history.header.durability)));
         const auto promises = checked_promises(run->history, run->judgement.verdict);
         for (std::size_t i = 0; i < promises.size(); ++i) {
             if (i == rows.size())
-                rows.push_back(fmt::format("<tr><td><b>{}</b></td>", promises[i].title));
-            rows[i] += promise_cell(*run, promises[i]);
+                rows.emplace_back().cells.push_back(
+                    {.markup = html_element("b", promises[i].title)});
+            rows[i].cells.push_back(promise_cell(*run, promises[i]));
         }
     }
-    if (rows.empty()) return "";
-    return fmt::format(
-        "<div class=\"r-box\"><table class=\"r-table\">\n{}</tr>\n{}</tr>\n</table></div>\n", head,
-        fmt::join(rows, "</tr>\n"));
+    return boxed_table(titles, rows);
 }
 
 std::string problem_line(Severity severity, const std::string& text) {

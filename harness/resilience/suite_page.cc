@@ -3,8 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cctype>
-#include <filesystem>
 #include <functional>
 
 #include "harness/report/svg.h"
@@ -13,18 +11,6 @@
 
 namespace walrus::harness {
 namespace {
-
-// Returns the URL of a bundle's report.  A scenario's name may contain characters such as '#'.
-std::string report_url(const std::string& bundle, const std::string& directory) {
-    std::error_code error;
-    std::string url;
-    for (const char c : std::filesystem::relative(bundle, directory, error).string()) {
-        const auto byte = static_cast<unsigned char>(c);
-        const bool is_plain = std::isalnum(byte) != 0 || c == '/' || c == '-' || c == '.';
-        url += is_plain ? std::string(1, c) : fmt::format("%{:02X}", byte);
-    }
-    return url + "/report.html";
-}
 
 RunHeadline suite_headline(const SuitePage& suite) {
     const auto count = [&](Severity severity) {
@@ -75,11 +61,9 @@ std::string render_suite_page(SuitePage suite) {
     body += "<p class=\"muted\">Each picture shows every record of a run over time.</p>\n";
     body += records_strip_legend();
     for (const SuiteRow& row : suite.rows) {
-        std::string name = escape_xml(row.scenario);
-        if (!row.bundle.empty()) {
-            name =
-                fmt::format("<a href=\"{}\">{}</a>", report_url(row.bundle, suite.directory), name);
-        }
+        const std::string name = row.bundle.empty()
+                                     ? escape_xml(row.scenario)
+                                     : report_link(row.scenario, row.bundle, suite.directory);
         body += fmt::format(
             "<section class=\"r-box r-run {}\"><div><p><span "
             "class=\"r-outcome\">{}</span><b>{}</b>: "

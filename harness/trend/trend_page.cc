@@ -119,33 +119,30 @@ std::string chart(const Trends& trends, const TrendRow& row) {
 }
 
 std::string table(const Trends& trends, const std::vector<const TrendRow*>& rows) {
-    std::string text =
-        "<div class=\"card\"><table>\n<thead><tr>\n<th class=\"left\">system</th>\n<th>runs</th>\n"
-        "<th>latest</th>\n<th class=\"left\">at</th>\n<th class=\"left\">last change</th>\n"
-        "</tr></thead>\n<tbody>\n";
+    const HtmlRow head{
+        .cells = {
+            {"system", "left"}, {"runs"}, {"latest"}, {"at", "left"}, {"last change", "left"}}};
+    std::vector<HtmlRow> body;
     for (const TrendRow* row : rows) {
-        text += fmt::format("<tr class=\"row-head\"><td colspan=\"5\">{}</td></tr>\n",
-                            escape_xml(row->name));
+        body.push_back({{{.text = row->name, .columns = head.cells.size()}}, "row-head"});
         for (std::size_t i = 0; i < row->lines.size(); ++i) {
             const TrendLine& line = row->lines[i];
             const TrendPoint& latest = line.points.back();
             const TrendRun& run = trends.runs[latest.run];
-            text += fmt::format(
-                "<tr>\n<td class=\"left\"><span class=\"swatch\" style=\"background:var(--{})\">"
-                "</span>{}</td>\n<td>{}</td>\n<td class=\"figure\">{}</td>\n"
-                "<td class=\"left\" title=\"{}\"><code>{}</code></td>\n<td class=\"left "
-                "{}\">{}</td>\n"
-                "</tr>\n",
-                system_class(i), escape_xml(line.system), line.points.size(),
-                escape_xml(with_signs(row->text_of(latest.value))), escape_xml(run.bundle),
-                escape_xml(run.revision),
-                line.changes.empty()      ? "quiet"
-                : lost_lately(*row, line) ? "slower"
-                                          : "faster",
-                line.changes.empty() ? "none" : escape_xml(last_change_text(trends, *row, line)));
+            body.emplace_back().cells = {
+                {.text = line.system, .classes = "left", .markup = system_swatch(i)},
+                {std::to_string(line.points.size())},
+                {with_signs(row->text_of(latest.value)), "figure"},
+                {.classes = "left",
+                 .markup = html_element("code", run.revision),
+                 .attributes = fmt::format(" title=\"{}\"", escape_xml(run.bundle))},
+                line.changes.empty()
+                    ? HtmlCell{"none", "left quiet"}
+                    : HtmlCell{last_change_text(trends, *row, line),
+                               lost_lately(*row, line) ? "left slower" : "left faster"}};
         }
     }
-    return text + "</tbody></table></div>\n";
+    return fmt::format("<div class=\"card\">{}</div>\n", html_table("", {head}, body));
 }
 
 std::string section(const Trends& trends, const std::vector<const TrendRow*>& rows) {
@@ -187,12 +184,11 @@ std::string head(const Trends& trends) {
 std::string foot(const Trends& trends) {
     std::string text;
     if (!trends.left_out.empty()) {
-        text += fmt::format("<details><summary>Left out: {}</summary><table>\n",
-                            trends.left_out.size());
-        for (const std::string& what : trends.left_out) {
-            text += "<tr><td class=\"left\">" + escape_xml(what) + "</td></tr>\n";
-        }
-        text += "</table></details>\n";
+        std::vector<HtmlRow> rows;
+        for (const std::string& what : trends.left_out)
+            rows.emplace_back().cells.push_back({what, "left"});
+        text = fmt::format("<details><summary>Left out: {}</summary>{}</details>\n", rows.size(),
+                           html_table("", {}, rows));
     }
     return text + fmt::format("<footer>\n<p>{}</p>\n</footer>\n", kMethod);
 }
@@ -200,7 +196,7 @@ std::string foot(const Trends& trends) {
 }  // namespace
 
 std::string render_trends_page(const Trends& trends) {
-    std::string text = page_begin("History of runs", "") + head(trends);
+    std::string text = head(trends);
     std::vector<const TrendRow*> rows;
     for (const TrendRow& row : trends.rows) {
         if (!rows.empty() && rows.front()->durability != row.durability) {
@@ -210,7 +206,7 @@ std::string render_trends_page(const Trends& trends) {
         rows.push_back(&row);
     }
     if (!rows.empty()) text += section(trends, rows);
-    return text + foot(trends) + page_end();
+    return html_page("History of runs", text + foot(trends));
 }
 
 }  // namespace walrus::harness

@@ -307,15 +307,11 @@ std::string winner_svg(std::span<const RunResult> results) {
     const double height = winner_height(bars, kWinnerBroad, notes);
     Svg svg(kWinnerBroad.width, height, kWinnerTitle);
     WinnerDrawing(bars, kWinnerBroad, svg).draw(notes);
-    // The drawing brings its own background, so it is readable on a page of any colour.
     constexpr double kMargin = 16;
-    return fmt::format(
-        "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"{0}\" height=\"{1}\" "
-        "viewBox=\"0 0 {0} {1}\">\n<style>{2}</style>\n"
-        "<rect class=\"backdrop\" width=\"{0}\" height=\"{1}\" rx=\"10\"/>\n"
-        "<svg x=\"{3}\" y=\"{3}\" width=\"{4}\" height=\"{5}\">\n{6}</svg>\n</svg>\n",
-        kWinnerBroad.width + 2 * kMargin, height + 2 * kMargin, standalone_chart_style(), kMargin,
-        kWinnerBroad.width, height, svg.finish());
+    return svg_file(
+        kWinnerBroad.width + 2 * kMargin, height + 2 * kMargin, kWinnerTitle,
+        fmt::format("<style>{0}</style>\n<g transform=\"translate({1} {1})\">\n{2}</g>\n",
+                    standalone_chart_style(), kMargin, svg.content()));
 }
 
 }  // namespace walrus::harness

@@ -138,10 +138,10 @@ std::string render_comparison_markdown(const Comparison& comparison) {
         fmt::format("## {}\n\nold: {}  \nnew: {}\n", verdict_sentence(comparison),
                     markdown_text(comparison.before), markdown_text(comparison.after));
     for (const Group& group : groups_of(comparison)) {
-        text += fmt::format("\n### {}\n\n{}|:--|:--|--:|--:|--:|--:|--:|--:|:--|\n",
-                            banner_of(group), markdown_row(header()));
-        for (const ComparedLine* line : group) text += markdown_row(cells_of(*line));
-        text += "\n";
+        std::vector<std::vector<std::string>> rows = {header()};
+        for (const ComparedLine* line : group) rows.push_back(cells_of(*line));
+        text +=
+            fmt::format("\n### {}\n\n{}\n", banner_of(group), markdown_table(rows, "llrrrrrrl"));
         for (const std::string& remark : remarks_of(group)) {
             text += "- :warning: " + markdown_text(remark) + "\n";
         }

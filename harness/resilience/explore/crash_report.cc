@@ -182,36 +182,30 @@ std::string crash_replay_text(const std::string& system, const CrashSearchResult
 
 std::string crash_report_page(const std::string& system, const std::string& setting,
                               const CrashSearchResult& result) {
-    const auto table = [](const char* head, const std::string& rows) {
-        return rows.empty() ? ""
-                            : fmt::format(
-                                  "<div class=\"r-box\"><table "
-                                  "class=\"r-table\">\n<tr>{}</tr>\n{}</table></div>\n",
-                                  head, rows);
-    };
-    std::string overview;
+    std::vector<HtmlRow> overview;
     std::string sections;
     for (std::size_t i = 0; i < result.findings.size(); ++i) {
         const CrashFinding& finding = result.findings[i];
-        overview += fmt::format(
-            "<tr><td><a href=\"#finding-{}\">{}</a>: {}</td><td>{}</td><td>{}</td></tr>\n", i + 1,
-            finding_label(finding, i), escape_xml(finding_title(system, finding)),
-            finding_models(finding), finding_extent(finding));
+        overview.emplace_back().cells = {{.text = finding_title(system, finding),
+                                          .markup = fmt::format(R"(<a href="#finding-{}">{}</a>: )",
+                                                                i + 1, finding_label(finding, i))},
+                                         {finding_models(finding)},
+                                         {finding_extent(finding)}};
         sections += finding_section(system, finding, i);
     }
-    std::string coverage;
+    std::vector<HtmlRow> coverage;
     for (const auto& [fault, count] : result.states_by_fault)
-        coverage += fmt::format("<tr><td>{}</td><td>{}</td><td>{}</td></tr>\n", fault,
-                                format_count(count.checked), format_count(count.total));
+        coverage.emplace_back().cells = {
+            {fault}, {format_count(count.checked)}, {format_count(count.total)}};
     return framed_page(
         crash_headline(system, result), fmt::format("Crash points of {}: {}", system, setting),
         fmt::format(
             "{}{}<h2 class=\"r-heading\">Coverage</h2>\n<p>{}</p>\n{}"
             "<p>On each state, the system had to start, return each acknowledged value once, "
             "intact and in order, accept more records, and survive a second crash.</p>\n",
-            table("<th>Failure</th><th>Disk model</th><th>Failing states</th>", overview), sections,
+            boxed_table({"Failure", "Disk model", "Failing states"}, overview), sections,
             escape_xml(fmt::format("{}", fmt::join(coverage_sentences(result), " "))),
-            table("<th>Fault</th><th>States tried</th><th>All states</th>", coverage)));
+            boxed_table({"Fault", "States tried", "All states"}, coverage)));
 }
 
 }  // namespace walrus::harness

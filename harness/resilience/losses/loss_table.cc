@@ -164,13 +164,8 @@ std::string loss_table_svg(const std::vector<LossCell>& cells) {
     const int width = right.x + kLossPanelWidth + kLossMargin;
     left.y = std::max(left.y, right.y) + kLossMargin;
     left.add_text(loss_caveats(cells), 140, R"(font-size="12" fill="#57606a")");
-    return fmt::format(
-        "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {0} {1}\" width=\"{0}\" "
-        "height=\"{1}\" role=\"img\" font-family=\"sans-serif\" font-size=\"13\" "
-        "fill=\"#1f2328\">\n"
-        "<title>Acknowledged records lost, by system and fault</title>\n"
-        "<rect width=\"{0}\" height=\"{1}\" fill=\"#fff\"/>\n{2}</svg>\n",
-        width, left.y + kLossMargin, left.svg + right.svg);
+    return svg_file(width, left.y + kLossMargin, "Acknowledged records lost, by system and fault",
+                    left.svg + right.svg);
 }
 
 nlohmann::json loss_table_json(const std::vector<LossCell>& cells) {

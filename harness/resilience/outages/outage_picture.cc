@@ -75,13 +75,8 @@ public:
         }
         y_ += 14;
         add_paragraph(caption(), 120, R"(font-size="12" fill="#57606a")");
-        return fmt::format(
-            "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {0} {1}\" width=\"{0}\" "
-            "height=\"{1}\" role=\"img\" font-family=\"sans-serif\" font-size=\"13\" "
-            "fill=\"#1f2328\">\n"
-            "<title>Seconds unavailable, by fault and system</title>\n"
-            "<rect width=\"{0}\" height=\"{1}\" fill=\"#fff\"/>\n{2}</svg>\n",
-            scale_.to + kRemarkWidth, y_ + kMargin, svg_);
+        return svg_file(scale_.to + kRemarkWidth, y_ + kMargin,
+                        "Seconds unavailable, by fault and system", svg_);
     }
 
 private:
