@@ -1,11 +1,11 @@
-// KafkaNodes: the servers of a cluster, each over a connection of its own (kafka_link.h), and who
-// leads what.
+// KafkaNodes: the connections of one client to the brokers of a cluster, with routing and retries.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -17,11 +17,23 @@
 
 namespace walrus::client {
 
+// The Metadata version of current client libraries.
+inline constexpr std::int16_t kLibraryMetadataVersion = 12;
+
 // One thread at a time.  Connections are made when they are needed.
 class KafkaNodes {
 public:
     // kClosed, kTimeout: none of the bootstrap addresses answers.
     static Result<std::unique_ptr<KafkaNodes>> open(KafkaOptions options);
+    // Makes a light client, of which a load generator can have thousands.  It looks up the brokers
+    // and the leaders of `topics` only when it needs them, and keeps no other metadata and no
+    // bootstrap connection.  It reports every failure of a connection as kNotLeader.  `topics` must
+    // outlive it.
+    KafkaNodes(KafkaOptions options, const std::vector<std::string>& topics)
+        : options_(std::move(options)), topics_(&topics) {}
+
+    // Makes each new connection start with ApiVersions, as that of a client library does.
+    void negotiate_versions() { negotiates_ = true; }
 
     using Metadata = protocol::kafka::MetadataResponse;
     // Asks anew for brokers, topics and leaders.  Nothing is created by it.
@@ -41,6 +53,11 @@ public:
     Result<KafkaLink*> leader(const std::string& topic, std::int32_t partition);
     // -1: there is none.
     std::int32_t leader_id(const std::string& topic, std::int32_t partition) const;
+    // As leader_id(), but first looks up the leaders if they are not known.
+    Result<std::int32_t> find_leader(const std::string& topic, std::int32_t partition);
+    // Returns the ids of the brokers in ascending order, and looks them up if they are not known.
+    Result<std::vector<std::int32_t>> brokers();
+    // Returns the connection to a broker, and opens it if necessary.
     Result<KafkaLink*> node(std::int32_t id);
     // One more, for who sends without waiting for answers.
     Result<KafkaLink> connect(std::int32_t id) const;
@@ -56,9 +73,20 @@ public:
     // groups and transactions.  In Kafka, each group has its own coordinator.
     static constexpr std::string_view kAnyGroup = "any";
     Result<KafkaLink*> coordinator(std::string_view group = kAnyGroup);
+    // Returns the coordinator of a group or a transactional id.  A light client returns that of its
+    // last lookup until it forgets its routes, because a Walrus broker coordinates all keys.
+    Result<std::int32_t> find_coordinator(std::string_view key, bool is_transaction);
+
+    void close_link(std::int32_t id) { links_.erase(id); }
+    // Closes the connections that are lost or still wait for a response.
+    void close_busy_links();
+    // Closes the busy connections of a light client, and makes it look up the leaders and the
+    // coordinator again.  With `with_brokers`, it also looks up the brokers.
+    void forget_routes(bool with_brokers);
 
     // Does `work` again, with fresh metadata, while it ends in an error that passes by itself
     // (kNotLeader, kClosed, kTimeout) and the options' time is not over since `moved` last grew.
+    // A light client starts with shorter pauses, because they add to the latency that it measures.
     Status persist(const std::function<Status()>& work, const std::uint64_t* moved = nullptr);
 
     const KafkaOptions& options() const { return options_; }
@@ -66,16 +94,32 @@ public:
 private:
     explicit KafkaNodes(KafkaOptions options) : options_(std::move(options)) {}
 
+    bool is_light() const { return topics_ != nullptr; }
+    Error connection_error(const Error& error) const {
+        return {is_light() ? Errc::kNotLeader : error.code, error.message};
+    }
+    Result<KafkaLink> connect_to(const Address& address) const;
+    // Calls `use` with a new connection to one server after another, until it succeeds.  Each call
+    // starts at another bootstrap server, so that a broker with an old view delays only one lookup.
+    Status try_servers(const std::function<Status(KafkaLink&)>& use);
+    // Returns a connection to any broker.
     Result<KafkaLink*> any();
+    // Looks up the brokers for a light client, and the leaders if `with_leaders` is set.
+    Status look_up(bool with_leaders);
+    void note_leaders(const Metadata& metadata);
     // Updates the list of brokers, and returns a connection to the controller.
     Result<KafkaLink*> find_controller();
 
     KafkaOptions options_;
-    std::vector<Address> bootstrap_;
+    const std::vector<std::string>* topics_ = nullptr;  // Set for a light client.
     Metadata metadata_;
     bool follows_controller_ = false;
-    std::map<std::pair<std::string, std::int32_t>, std::int32_t> leaders_;
-    std::map<std::int32_t, std::unique_ptr<KafkaLink>> links_;  // By node; -1: of the bootstrap.
+    bool negotiates_ = false;
+    std::size_t lookups_ = 0;
+    std::size_t coordinator_lookups_ = 0;
+    std::map<std::string, std::vector<std::int32_t>> leaders_;  // By topic and partition.
+    std::optional<std::int32_t> coordinator_;
+    std::map<std::int32_t, KafkaLink> links_;  // By node; -1: of the bootstrap.
 };
 
 }  // namespace walrus::client

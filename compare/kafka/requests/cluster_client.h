@@ -1,4 +1,4 @@
-// ClusterClient: the connections of one client to the brokers, with routing and retries.
+// ClusterClient: a client::KafkaNodes for the numbered partitions of a step.
 #pragma once
 
 #include <functional>
@@ -11,15 +11,13 @@
 #include "harness/driver/steps.h"
 #include "harness/metrics/paced_clock.h"
 #include "walrus/base/clock.h"
-#include "walrus/client/kafka_link.h"
+#include "walrus/client/kafka_nodes.h"
 
 namespace walrus::compare {
 
 namespace kafka = protocol::kafka;
 
 inline constexpr std::int32_t kRequestTimeoutMs = 120'000;
-// The Metadata version of current client libraries.
-inline constexpr std::int16_t kLibraryMetadataVersion = 12;
 
 // Returns the first error of a response or of its partitions.  An error that a retry can cure has
 // the code kNotLeader.
@@ -66,29 +64,36 @@ inline std::int64_t wall_time_ms() {
     return static_cast<std::int64_t>(system_clock().wall_ms());
 }
 
-// Used by one thread at a time.  Both arguments must outlive it.
-class ClusterClient {
+// Used by one thread at a time.  `topics` must outlive it.
+class ClusterClient : private client::KafkaNodes {
 public:
     ClusterClient(const client::KafkaOptions& options, const harness::TopicSet& topics)
-        : options_(options), topics_(topics) {}
+        : KafkaNodes(options, topics.names), numbered_(topics) {}
 
-    // Makes each new connection start with ApiVersions, as that of a client library does.
-    void negotiate_versions() { negotiates_ = true; }
-    // Calls `attempt` until it succeeds.  After an error that a retry can cure, the leaders and the
-    // coordinator are looked up again.  Fails after two minutes of such errors.
-    Status retry(const std::function<Status()>& attempt);
-    // Returns the connection to a broker, and opens it if necessary.
-    Result<client::KafkaLink*> link(std::int32_t broker);
-    Result<std::vector<std::int32_t>> brokers();
+    using KafkaNodes::brokers;
+    using KafkaNodes::close_busy_links;
+    using KafkaNodes::close_link;
+    using KafkaNodes::forget_routes;
+    using KafkaNodes::negotiate_versions;
+
+    // Calls `attempt` until it succeeds, or has failed for the options' two minutes.
+    Status retry(const std::function<Status()>& attempt) {
+        Status status = persist(attempt);
+        if (status || status.error().code != Errc::kNotLeader) return status;
+        return Error{Errc::kTimeout, "retried for two minutes: " + status.error().message};
+    }
+    Result<client::KafkaLink*> link(std::int32_t broker) {
+        return broker < 0 ? Error{Errc::kNotLeader, "a partition or group has no leader"}
+                          : node(broker);
+    }
     // Returns the broker that leads the partition, or -1.
-    Result<std::int32_t> leader(std::uint32_t partition);
-    Result<std::int32_t> coordinator(const std::string& key, bool is_transaction);
-    // Closes the connections that still wait for a response.
-    void close_busy_links();
-    void close_link(std::int32_t broker) { links_.erase(broker); }
-    // Closes the busy connections, and makes the next calls look up the leaders and the coordinator
-    // again.  With `with_brokers`, they also look up the brokers.
-    void forget_routes(bool with_brokers);
+    Result<std::int32_t> leader(std::uint32_t partition) {
+        return find_leader(numbered_.names[partition / numbered_.partitions],
+                           static_cast<std::int32_t>(partition % numbered_.partitions));
+    }
+    Result<std::int32_t> coordinator(const std::string& key, bool is_transaction) {
+        return find_coordinator(key, is_transaction);
+    }
 
     // Sends one request without retries.  An error in the response is returned as an error.
     template <class Response, class Request>
@@ -116,20 +121,7 @@ public:
     }
 
 private:
-    // Asks a bootstrap server for the brokers, and for the leaders if they are needed.
-    Status refresh(bool with_leaders);
-    // Opens a new connection.
-    Result<client::KafkaLink> connect(const client::Address& address) const;
-
-    const client::KafkaOptions& options_;
-    const harness::TopicSet& topics_;
-    std::map<std::int32_t, client::Address> addresses_;
-    std::map<std::int32_t, client::KafkaLink> links_;
-    std::vector<std::int32_t> leaders_;
-    // The coordinator of the last key is tried first, because a walrusd has one for all keys.
-    std::optional<std::int32_t> coordinator_;
-    std::size_t refreshes_ = 0;
-    bool negotiates_ = false;
+    const harness::TopicSet& numbered_;
 };
 
 }  // namespace walrus::compare

@@ -51,7 +51,7 @@ Status metadata_step(RequestState& state, const harness::StepCall& call) {
             const auto brokers = client.brokers();
             if (!brokers) return brokers.error();
             const auto response = client.ask<kafka::MetadataResponse>(
-                (*brokers)[number % brokers->size()], request, kLibraryMetadataVersion);
+                (*brokers)[number % brokers->size()], request, client::kLibraryMetadataVersion);
             if (!response) return response.error();
             std::size_t partitions = 0;
             for (const auto& topic : response->topics) partitions += topic.partitions.size();

@@ -95,14 +95,19 @@ Result<std::int64_t> collect_records(Bytes batches, std::int64_t offset,
     return offset;
 }
 
+client::KafkaOptions operator_link_options(const KafkaOptions& options) {
+    const harness::Settings properties = admin_properties(options);
+    return {.bootstrap = options.address,
+            .timeout_ms = kOperatorTimeoutMs,
+            .properties = {properties.begin(), properties.end()}};
+}
+
 class KafkaOperatorClient final : public harness::OperatorClient {
 public:
     KafkaOperatorClient(const KafkaOptions& options, harness::Settings topic_config)
-        : replication_factor_(options.replication), topic_config_(std::move(topic_config)) {
-        const harness::Settings properties = admin_properties(options);
-        options_ = {.bootstrap = options.address,
-                    .timeout_ms = kOperatorTimeoutMs,
-                    .properties = {properties.begin(), properties.end()}};
+        : replication_factor_(options.replication),
+          topic_config_(std::move(topic_config)),
+          cluster_(operator_link_options(options), no_topics_) {
         std::erase_if(topic_config_, [](const auto& config) {
             return config.first.find("retention") != std::string::npos;
         });
@@ -429,9 +434,8 @@ private:
 
     const std::uint32_t replication_factor_;
     harness::Settings topic_config_;
-    client::KafkaOptions options_;
     const harness::TopicSet no_topics_;
-    ClusterClient cluster_{options_, no_topics_};
+    ClusterClient cluster_;
     std::size_t failed_lookups_ = 0;
 };
 
