@@ -37,7 +37,7 @@ Examples:
 
 constexpr const char* kVerifyExamples = R"(
 Examples:
-  walrus-harness verify results/reference/*-engine-quick
+  walrus-harness verify results/reference/*-engine-long
   walrus-harness -o json verify BUNDLE
 
 Exit codes: 0 all files and numbers match the raw results, 1 a mismatch, 2 no bundle.)";
@@ -249,7 +249,7 @@ BundleCommands::BundleCommands(CLI::App& app, Prover* prover)
                        "bundle");
 
     a.verify = app.add_subcommand(
-        "verify", "Verify a bundle's checksums and recompute its reports from the raw results");
+        "verify", "Verify a bundle's checksums and recompute its figures from the raw results");
     a.verify->footer(kVerifyExamples);
     a.verify->add_option("bundle", a.bundle, "Bundle directory")->required();
 
