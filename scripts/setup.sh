@@ -92,7 +92,7 @@ packages=(
     libcurl4-openssl-dev # http
     libpugixml-dev       # objectstore: the S3 API
     libre2-dev           # node/kafka: subscriptions by pattern
-    libcpp-httplib-dev   # walrus-cli and the harness: HTTP
+    libcpp-httplib-dev   # the harness: the HTTP server of a worker
     libedit-dev          # walrus-cli: history and completion
     librdkafka-dev       # client, compare/kafka
 )

@@ -177,7 +177,7 @@ void BenchCommand::add_load_options(CLI::App& bench) {
                     "Size of random values, or a range such as 200-8000 (default: 1000)")
         ->excludes(file);
     bench
-        .add_option("--compressible,--compressible-percent", given.compressible_percent,
+        .add_option("--compressible", given.compressible_percent,
                     "Percentage of each random value that a codec can remove (default: 0)")
         ->check(CLI::Range(0, 100))
         ->excludes(file);
@@ -189,17 +189,17 @@ void BenchCommand::add_load_options(CLI::App& bench) {
                     "Library of the producers and consumers: librdkafka (default), or java for "
                     "Kafka's own client, which needs 'walrus-harness fetch kafka'")
         ->check(CLI::IsMember({"librdkafka", "java"}).description(""));
-    bench.add_option("--producers,--writers", given.producers, "Number of producers (default: 1)");
+    bench.add_option("--producers", given.producers, "Number of producers (default: 1)");
     bench.add_option("--transaction", given.transaction,
                      "Records per transaction. A record counts when its transaction has been "
                      "committed (default: no transactions)");
     bench.add_option("--consumers", given.consumers, "Consumers in each group (default: 1)");
-    bench.add_option("--groups,--readers", given.groups,
+    bench.add_option("--groups", given.groups,
                      "Number of consumer groups, or 0 to only produce (default: 1)");
     bench.add_option("--rebalance-every", given.rebalance_every,
                      "Make one consumer of each group leave and join again at this interval");
     bench
-        .add_option("--rate,--rate-per-s", given.rates,
+        .add_option("--rate", given.rates,
                     "Records per second of all producers, such as 10k,50k,max. Each rate is "
                     "measured separately. auto searches for the highest rate that meets the limit "
                     "on p99 of --expect (default: max)")

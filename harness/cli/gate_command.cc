@@ -207,7 +207,7 @@ GateCommand::GateCommand(CLI::App& app, std::string command_line)
         ->allow_extra_args(false);
     gate->add_option("--bar,--threshold", a.bar,
                      "Regression threshold, as a percentage (default: 5%)");
-    gate->add_option("--tail-bar,--tail-threshold", a.tail_bar,
+    gate->add_option("--tail-bar", a.tail_bar,
                      "Regression threshold for p99 and mean latencies, as a loss of speed. 50% "
                      "allows twice the latency (default: 25%, or --bar if that is larger)");
     gate->add_option("--budget", a.budget, "Maximum time for measuring (default: 18m)");

@@ -70,7 +70,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "Cluster {{ $labels.job }} has {{ $value }} offline partitions"
-          description: "These partitions have no leader because too many of their replicas are down. Run walrus-cli cluster topics and walrus-cli cluster nodes."
+          description: "These partitions have no leader because too many of their replicas are down. Run walrus-cli cluster partitions and walrus-cli cluster nodes."
 
       - alert: WalrusTooFewCopies
         expr: max by (job, namespace) (walrus_under_replicated_segments) > 0

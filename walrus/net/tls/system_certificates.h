@@ -14,7 +14,7 @@ std::optional<std::string> find_system_ca_file(
     const std::function<bool(const std::string&)>& exists);
 
 // Sets SSL_CERT_FILE to the result of find_system_ca_file(), unless the user has set that variable.
-// The variable also reaches librdkafka and cpp-httplib, which create their own TLS contexts.  Call
+// The variable also reaches librdkafka and walrus/http, which create their own TLS contexts.  Call
 // this function before the program starts a thread.
 void use_system_certificates();
 

@@ -22,7 +22,8 @@ class Outages(SharedClusterCase):
                          is_down)
         advice = self.expect_alert("WalrusTopicsWithoutLeader")
         self.assertRegex(self.follow(advice, "walrus-cli cluster nodes"), is_down)
-        self.assertRegex(self.follow(advice, "walrus-cli cluster topics"), f"{single} .*sealing")
+        self.assertRegex(self.follow(advice, "walrus-cli cluster partitions"),
+                         f"{single} .*sealing")
         self.assertRegex(self.follow(TROUBLESHOOTING, "walrus-cli cluster partitions"),
                          f"{single} .*sealing")
         self.expect_alert("WalrusNodeDown")

@@ -336,7 +336,8 @@ int run_dump(const Choices& choices, const DumpArguments& arguments) {
     if (status && shown == 0 && !arguments.topic.empty())
         std::cerr << fmt::format(
             "{}: the WAL has no frames of topic {}\n"
-            "  a broker's WAL identifies a partition by its ID; see `walrus-cli cluster topics`\n",
+            "  a broker's WAL identifies a partition by its ID; see "
+            "`walrus-cli cluster partitions`\n",
             choices.program, printable(arguments.topic));
     const int written = finish_output(choices, kOk);
     return status ? written : fail(choices, status.error());

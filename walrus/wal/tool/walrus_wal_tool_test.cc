@@ -215,7 +215,7 @@ TEST_F(WalrusWalTool, DumpFindsTheCopiesOfATopicByItsIdInADirectoryNamedWithoutA
     for (const json& frame : json::parse(dumped.out))
         if (frame["type"] == "batch") found.push_back(frame["topic"]);
     EXPECT_THAT(found, ::testing::ElementsAre("7.1.00ab", "7.2.0012"));
-    EXPECT_THAT(tool({"dump", "--topic", "orders"}).err, HasSubstr("cluster topics"));
+    EXPECT_THAT(tool({"dump", "--topic", "orders"}).err, HasSubstr("cluster partitions"));
 }
 
 TEST_F(WalrusWalTool, DumpShowsFramesOfATopicWithTheirRecords) {

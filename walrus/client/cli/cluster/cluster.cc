@@ -228,8 +228,7 @@ void add_cluster(CLI::App& app, Context& context) {
     add("partitions", "List the partitions with their leader and replicas",
         "TOPIC shows partition 0 as TOPIC and any other partition as TOPIC/PARTITION. ACKS is the\n"
         "number of replicas that acknowledge a write. ID identifies the partition in the WAL.",
-        topics)
-        ->alias("topics");
+        topics);
     add("segments", "List the segments of all partitions",
         "BASE is the segment's first offset. LOST counts the offsets that `unclean-seal` "
         "discarded\nfrom the brokers. Those that had been uploaded stay readable in the object "
