@@ -233,6 +233,26 @@ TEST_F(CoordinatorTest, ASpareNodeBecomesAHolderWhenMembersStaySilent) {
     EXPECT_EQ(coordinator.found()->holders.size(), 3u);
 }
 
+// Broker 1 is down and the replica of broker 2 is recorded as failed, so one broker counts as live.
+TEST_F(CoordinatorTest, AFailedReplicaThatRespondsDoesNotLowerTheNumberOfHolders) {
+    Segment segment = sealing_segment(9);
+    segment.failed_replicas = 0b010;
+    for (const auto& [source, target] : {std::pair<NodeId, NodeId>{2, 3}, {3, 2}}) {
+        SealCoordinator coordinator({}, 4, 1, segment);
+        coordinator.set_serving(1);
+        coordinator.on(target, reply(target, mark_of({"a"})), out_);
+        coordinator.on(source, reply(source, mark_of({"a", "b"})), out_);
+        EXPECT_FALSE(coordinator.found());
+
+        SealCoordinator stalled = coordinator;
+        for (int i = 0; i < 100; ++i) stalled.tick(out_);
+        EXPECT_EQ(stalled.found().has_value(), source == 3) << "a failed replica is not enough";
+
+        coordinator.on(target, holds(target, mark_of({"a", "b"})), out_);
+        EXPECT_EQ(coordinator.found().value().holders.size(), 2U);
+    }
+}
+
 TEST_F(CoordinatorTest, ANewerEpochEndsIt) {
     FenceReply newer = reply(2, mark_of({}));
     newer.status = FenceStatus::kSuperseded;

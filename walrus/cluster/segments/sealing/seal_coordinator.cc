@@ -8,6 +8,19 @@
 #include "walrus/cluster/segments/message_fields.h"
 
 namespace walrus::cluster {
+namespace {
+
+// Returns how many holders a seal needs if `holders` store the segment.  `enough` assumes that no
+// failed replica can do so, so each failed one among them adds to that number.
+std::size_t required_holders(const Segment& segment, std::size_t enough,
+                             const std::vector<ReplicaId>& holders) {
+    for (const ReplicaId& holder : holders)
+        if (segment.has_replica(holder.node) && !segment.has_complete_replica(holder.node))
+            ++enough;
+    return std::min<std::size_t>(enough, segment.ack_quorum);
+}
+
+}  // namespace
 
 SealCoordinator::SealCoordinator(const CoordinatorOptions& options, NodeId self, TopicId topic,
                                  const Segment& segment)
@@ -18,7 +31,7 @@ SealCoordinator::SealCoordinator(const CoordinatorOptions& options, NodeId self,
       enough_(segment.ack_quorum) {}
 
 void SealCoordinator::set_serving(std::size_t nodes) {
-    enough_ = std::max<std::size_t>(1, std::min<std::size_t>(nodes, segment_.ack_quorum));
+    enough_ = std::min<std::size_t>(nodes, segment_.ack_quorum);
 }
 
 void SealCoordinator::start(Output& out) {
@@ -122,7 +135,7 @@ void SealCoordinator::add_spares(Output& out) {
             if (!copier.failed() && !is_worse) ++hopeful;
             is_target = is_target || target == spare.node;
         }
-        if (hopeful >= enough_) return;
+        if (hopeful >= required_holders(segment_, enough_, {*source_})) return;
         if (!is_target) add_target(spare, out);
     }
 }
@@ -172,17 +185,22 @@ std::optional<std::uint64_t> SealCoordinator::length() const {
 
 std::optional<SealCoordinator::Found> SealCoordinator::found() const {
     if (!end_ || superseded_) return {};
+    constexpr std::uint32_t kFailedReplicaCopyTicks = 30;
     Found found{{end_->length, end_->bytes, end_->chain}, {*source_}};
+    std::vector<ReplicaId> expected = found.holders;  // It includes the copies worth waiting for.
     for (const TailCopier& copier : copiers_) {
         const bool named = copier.done() || believed(copier.job().target.node) ||
                            (mutant_on(Mutant::kSealBeforeCopy) && !copier.failed());
         if (named) {
             found.holders.push_back(copier.job().target);
         }
+        if (named || (!copier.failed() && ticks_ < kFailedReplicaCopyTicks))
+            expected.push_back(copier.job().target);
     }
-    if (found.holders.size() < enough_ && waits_for_space())
+    const std::size_t required = required_holders(segment_, enough_, expected);
+    if (found.holders.size() < required && waits_for_space())
         for (const ReplicaId& replica : complete_down_replicas()) found.holders.push_back(replica);
-    if (found.holders.size() < enough_) return {};
+    if (found.holders.size() < required) return {};
     return found;
 }
 
