@@ -27,8 +27,9 @@ void check_moment(const History& history, const FaultTiming& timing, const std::
     // An incomplete history lacks the steps that were in progress at its end.
     if (last.contains(timing.hit_ns) || !history.complete) return;
     reasons.push_back(fmt::format(
-        "{} missed the step \"{}\", which took {} and had ended {} before; lower the fault's at, "
-        "or make that step take longer",
+        "{} missed the step \"{}\", which was in progress for {} and was last seen unfinished {} "
+        "before the fault hit; make that step take longer, or shorten the fault's wait if it has "
+        "one (after_acks or at)",
         name, timing.during, format_duration(last.length_ns()),
         format_duration(timing.hit_ns - last.end_ns)));
 }

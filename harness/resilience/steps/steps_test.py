@@ -52,7 +52,7 @@ class Steps(unittest.TestCase):
         output, _ = self.run_steps(
             11, 'kind = "command", name = "c", inject = "pwd", heal = "pwd", setup = true',
             'kind = "pause", during = "c", at = "1s", after_acks = 100, duration = "50ms"')
-        self.assertIn('missed the step "c"', output)
+        self.assertRegex(output, 'missed the step "c".*after_acks')
 
     def test_a_command_counts_if_the_harness_sees_its_effect(self):
         output, _ = self.run_steps(0, 'kind = "command", target = "n1", duration = "100ms", '
