@@ -6,6 +6,7 @@
 #include "compare/kafka/cluster_view.h"
 #include "compare/kafka/server_group.h"
 #include "compare/kafka/wait_until.h"
+#include "harness/driver/file_descriptor.h"
 #include "harness/driver/process_tree.h"
 
 namespace walrus::compare {
@@ -42,14 +43,28 @@ Result<std::string> ServerGroup::remove(std::uint32_t node) {
     return answer;
 }
 
+// Each broker responds from its own metadata, which can be stale.  After the kill of the
+// controller, only the removed broker may know of the removal.  So every broker is asked, and one
+// that knows of the removal decides.
 bool ServerGroup::is_leaving(std::uint32_t node) const {
+    const std::uint32_t id = id_of(node);
+    bool is_draining = false;
     for (std::uint32_t i = 0; i < count(); ++i) {
         const std::uint32_t asked = (node + 1 + i) % count();
         if (!runs(asked) || harness::process_state(nodes_.facts(asked).pid) == 'T') continue;
-        const auto state = ask_broker_state(admin_of(asked), id_of(node));
-        if (state) return *state == "draining";
+        const auto state = ask_broker_state(admin_of(asked), id);
+        if (state ? *state == "removed" : state.error().code == Errc::kNotFound) return false;
+        if (!state || *state != "draining") continue;
+        if (asked == node) return true;  // It is the last broker that is asked.
+        is_draining = true;
     }
-    return false;
+    // A broker stops responding as soon as it learns of its removal.
+    const auto has_logged_removal = [&] {
+        const std::string log = harness::read_whole_file(nodes_.facts(node).log).value_or("");
+        return log.find(fmt::format("broker {} was removed from the cluster", id)) !=
+               std::string::npos;
+    };
+    return is_draining && !has_logged_removal();
 }
 
 Result<std::string> ServerGroup::join(std::uint32_t node) {

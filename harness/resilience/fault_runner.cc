@@ -221,8 +221,11 @@ std::unique_ptr<Fault> FaultRunner::make(Repetition& step, Injection& injection,
         return make_load_burst(plan.load_factor, parts_.pace, parts_.clock, parts_.history);
     }
     if (plan.kind != FaultKind::kCommand) {
+        const bool has_dependents =
+            !plan.name.empty() &&
+            std::ranges::count(request.scenario.faults, plan.name, &FaultPlan::during) > 0;
         std::function<void()> on_leaving;
-        if (!plan.name.empty())
+        if (has_dependents)
             on_leaving = [this, &step, &injection] { mark_in_progress(step, injection); };
         return make_fault(
             plan,
@@ -244,7 +247,8 @@ std::unique_ptr<Fault> FaultRunner::make(Repetition& step, Injection& injection,
              .mutex = &mutex_,
              .broken_links = &broken_links_,
              .node_settings = &node_settings_[*target.node],
-             .on_leaving = std::move(on_leaving)},
+             .on_leaving = std::move(on_leaving),
+             .is_watched = has_dependents && plan.end != StepEnd::kHealing},
             *target.node);
     }
     Settings placeholders = {{"node", target.name}};
@@ -312,7 +316,7 @@ void FaultRunner::start(Repetition& step, Injection& injection, ActiveFault& fau
     record(plan, fault, "witnessed", injected);
     parts_.history.fault_timing(fault.id, timing);
     if (is_removal) mark_in_progress(step, injection);
-    record_progress(injection, StepEnd::kInjected, fault.fault->operation_end_ns());
+    record_progress(injection, StepEnd::kInjected, fault.fault->last_unfinished_ns());
     if (!fault.target.node) return;
     const std::uint32_t node = *fault.target.node;
     const bool is_removed = injected && plan.kind == FaultKind::kDecommission;
@@ -441,9 +445,11 @@ void FaultRunner::heal(Injection& injection) {
     }
     injection.stage = Injection::Stage::kRecovering;
     ++undone_count_;
+    std::uint64_t unfinished_ns = parts_.clock.monotonic_ns();
     for (ActiveFault& each : active) {
         const auto healed = await_healed(*each.fault);
         healed_ns_ = parts_.clock.monotonic_ns();
+        unfinished_ns = std::max(unfinished_ns, each.fault->last_unfinished_ns());
         if (const Status sound = each.is_undone ? each.fault->check_healed() : Status(); !sound) {
             parts_.history.note(fmt::format("fault {} ({} of {}) proves nothing: {}", each.id,
                                             fault_name(plan.kind), each.target.name,
@@ -460,7 +466,7 @@ void FaultRunner::heal(Injection& injection) {
         parts_.sampler->node_healed(*each.target.node, each.healing_ns,
                                     !replaces_broker(fault_name(plan.kind)));
     }
-    record_progress(injection, StepEnd::kHealed, healed_ns_);
+    record_progress(injection, StepEnd::kHealed, unfinished_ns);
     injections_.remove_if([&](const Injection& other) { return &other == &injection; });
     wait_for(plan.settle_ns);
 }

@@ -110,7 +110,7 @@ public:
                                 format_duration(took_ns)),
             .invalidates = took_ns < kMinOperationNs};
     }
-    std::uint64_t operation_end_ns() const override { return end_ns_; }
+    std::uint64_t last_unfinished_ns() const override { return end_ns_; }
     Result<std::string> heal() override {
         healed_ = unlocked(context_.mutex, [&] { return run(plan_.heal_command); });
         std::error_code ignored;

@@ -73,6 +73,8 @@ struct FaultTools {
     // If it is set, the removal of a broker calls it with the mutex held, once the cluster has
     // accepted the removal.
     std::function<void()> on_leaving = {};
+    // The fault must poll its operation for Fault::last_unfinished_ns().
+    bool is_watched = false;
 };
 
 // Fails with kUnsupported, and says what is missing, if this host cannot inject the fault.
@@ -106,9 +108,10 @@ public:
     // Returns a doubt if nothing shows that the system ran into the fault.  It is called just
     // before heal(), if inject() has succeeded.
     virtual std::optional<EffectDoubt> doubt() { return std::nullopt; }
-    // Returns the time at which a successful or failed operation ended, if inject() has waited for
-    // one, and otherwise 0.  inject() can return later, because it must get the mutex back.
-    virtual std::uint64_t operation_end_ns() const { return 0; }
+    // Returns the latest time at which the operation that inject() or await_healed() has waited for
+    // is known to have been unfinished, or 0.  The wait itself can end much later than the
+    // operation.
+    virtual std::uint64_t last_unfinished_ns() const { return 0; }
     // Undoes it.
     virtual Result<std::string> heal() = 0;
     // Returns when the node answers clients again, with what was seen.  It returns immediately

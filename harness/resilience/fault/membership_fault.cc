@@ -16,7 +16,6 @@ namespace walrus::harness {
 namespace {
 
 constexpr std::uint64_t kLookMs = 1;
-constexpr std::chrono::milliseconds kLeavingPollInterval(5);
 
 // The node comes back as another member, as its operators would have it: who it was is taken out
 // first.  Where members cannot change, it comes back as itself.
@@ -35,7 +34,8 @@ public:
     Result<std::string> await_healed() override {
         const auto ready = NodeFault::await_healed();
         if (!ready || members() == nullptr) return ready;
-        const auto whole = members()->await_whole(node_, tools_.start_timeout_ms);
+        const auto whole = await_recovery(
+            [&](std::uint64_t timeout_ms) { return members()->await_whole(node_, timeout_ms); });
         if (!whole) return whole;
         return *ready + "; " + *whole;
     }
@@ -120,29 +120,36 @@ public:
         if (members() == nullptr) {
             return Error{Errc::kUnsupported, "this system does not support membership changes"};
         }
-        auto removal = std::async(std::launch::async, [&] {
-            auto removed = members()->remove(node_);
-            end_ns_ = machine_clock().monotonic_ns();
-            return removed;
+        auto removal = std::async(std::launch::async, [&] { return members()->remove(node_); });
+        const auto await_start = [&] { return await_leaving(removal, poll_pause_ns(0)); };
+        bool is_leaving = tools_.is_watched && unlocked(tools_.mutex, await_start);
+        if (is_leaving && tools_.on_leaving) tools_.on_leaving();
+        return unlocked(tools_.mutex, [&] {
+            const std::uint64_t begin_ns = last_unfinished_ns_;
+            while (is_leaving)
+                is_leaving = await_leaving(removal, poll_pause_ns(last_unfinished_ns_ - begin_ns));
+            return removal.get();
         });
-        const auto await_leaving = [&] {
-            while (!members()->is_leaving(node_)) {
-                if (removal.wait_for(kLeavingPollInterval) == std::future_status::ready)
-                    return false;
-            }
-            return true;
-        };
-        if (tools_.on_leaving && unlocked(tools_.mutex, await_leaving)) tools_.on_leaving();
-        return unlocked(tools_.mutex, [&] { return removal.get(); });
     }
-    std::uint64_t operation_end_ns() const final { return end_ns_; }
     Result<std::string> heal() override {
         if (members() == nullptr) return std::string("nothing was done");
         return members()->join(node_);
     }
 
 private:
-    std::uint64_t end_ns_ = 0;
+    // Polls the cluster until it shows the broker leaving, and then returns true.  Returns false
+    // once `removal` is ready.  The end of `removal` does not date the end of the operation,
+    // because the response can be delayed, for example by the election after a kill of the
+    // controller.
+    bool await_leaving(const std::future<Result<std::string>>& removal, std::uint64_t pause_ns) {
+        while (removal.wait_for(std::chrono::nanoseconds(pause_ns)) != std::future_status::ready) {
+            const std::uint64_t asked_ns = machine_clock().monotonic_ns();
+            if (!members()->is_leaving(node_)) continue;
+            last_unfinished_ns_ = asked_ns;
+            return true;
+        }
+        return false;
+    }
 };
 
 class DecommissionFault final : public RecycleFault {

@@ -6,11 +6,14 @@
 #include <gtest/gtest.h>
 
 #include <filesystem>
+#include <functional>
+#include <future>
 #include <string>
 #include <vector>
 
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/scratch_directory.h"
+#include "harness/metrics/paced_clock.h"
 #include "harness/resilience/fault/process_control.h"
 #include "harness/resilience/fault/test_nodes.h"
 
@@ -49,14 +52,19 @@ public:
     bool members_change = true;
     bool serves_alone = false;
     std::vector<std::string> done;  // In order.
+    // If this is set, remove() returns only after it has returned.
+    std::function<void()> before_removal_responds = {};
+    std::function<bool()> poll_leaving = [] { return false; };
+    std::function<bool()> poll_whole = [] { return true; };
 
 private:
     Result<std::string> remove(std::uint32_t node) override {
         done.push_back(fmt::format("remove n{}", node + 1));
         end(node);
+        if (before_removal_responds) before_removal_responds();
         return std::string("it was removed");
     }
-    bool is_leaving(std::uint32_t) const override { return false; }
+    bool is_leaving(std::uint32_t) const override { return poll_leaving(); }
     Result<std::string> join(std::uint32_t node) override {
         done.push_back(fmt::format("join n{}", node + 1));
         WALRUS_RETURN_IF_ERROR(start(node));
@@ -64,6 +72,7 @@ private:
     }
     Result<std::string> await_whole(std::uint32_t node, std::uint64_t) override {
         done.push_back(fmt::format("whole n{}", node + 1));
+        if (!poll_whole()) return Error{Errc::kTimeout, "a replica is missing"};
         return std::string("all copies are there");
     }
 };
@@ -109,6 +118,37 @@ TEST_F(MembershipFaultTest, ARecycledMemberIsTakenOutWhileItServes) {
     ASSERT_TRUE(fault->heal());
     ASSERT_TRUE(fault->await_healed());
     EXPECT_THAT(nodes_.done, ElementsAre("remove n2", "join n2", "start n2", "whole n2"));
+}
+
+TEST_F(MembershipFaultTest, ADecommissionIsUnfinishedOnlyUntilTheLastPollThatShowsIt) {
+    std::vector<std::uint64_t> polls_ns;
+    std::promise<void> has_left;
+    nodes_.poll_leaving = [&] {
+        polls_ns.push_back(machine_clock().monotonic_ns());
+        if (polls_ns.size() == 3) has_left.set_value();
+        return polls_ns.size() < 3;
+    };
+    nodes_.before_removal_responds = [left = has_left.get_future().share()] { left.wait(); };
+    const auto fault = make_fault({.kind = FaultKind::kDecommission},
+                                  {.nodes = nodes_, .random = random_, .is_watched = true}, 1);
+    ASSERT_TRUE(fault->inject());
+    EXPECT_GT(fault->last_unfinished_ns(), polls_ns.at(0));
+    EXPECT_LE(fault->last_unfinished_ns(), polls_ns.at(1));
+}
+
+TEST_F(MembershipFaultTest, ARecoveryIsUnfinishedOnlyUntilTheLastPollThatShowsIt) {
+    std::vector<std::uint64_t> polls_ns;
+    nodes_.poll_whole = [&] {
+        polls_ns.push_back(machine_clock().monotonic_ns());
+        return polls_ns.size() == 3;
+    };
+    const auto fault = make_fault({.kind = FaultKind::kWipe},
+                                  {.nodes = nodes_, .random = random_, .is_watched = true}, 1);
+    ASSERT_TRUE(fault->inject());
+    ASSERT_TRUE(fault->heal());
+    ASSERT_TRUE(fault->await_healed());
+    EXPECT_GT(fault->last_unfinished_ns(), polls_ns.at(0));
+    EXPECT_LE(fault->last_unfinished_ns(), polls_ns.at(1));
 }
 
 TEST_F(MembershipFaultTest, AWipedNodeIsAloneAtFirstAndTheOthersComeBackAsTheyWere) {

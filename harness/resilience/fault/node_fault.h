@@ -3,12 +3,14 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <csignal>
 #include <cstdint>
 #include <optional>
 #include <string>
 
 #include "harness/driver/supervised_process.h"
+#include "harness/metrics/paced_clock.h"
 #include "harness/resilience/fault/fault.h"
 
 namespace walrus::harness {
@@ -26,11 +28,42 @@ public:
     }
     Result<std::string> await_healed() override {
         if (has_survived_ || tools_.is_destroyed(node_)) return std::string();
-        WALRUS_RETURN_IF_ERROR(tools_.nodes.wait_ready(node_, tools_.start_timeout_ms));
+        WALRUS_RETURN_IF_ERROR(await_recovery(
+            [&](std::uint64_t timeout_ms) { return tools_.nodes.wait_ready(node_, timeout_ms); }));
         return fmt::format("pid {} answers at {}", facts().pid, facts().address);
     }
+    std::uint64_t last_unfinished_ns() const final { return last_unfinished_ns_; }
 
 protected:
+    // Returns the pause between two polls of an operation that has run for `elapsed_ns`.  The pause
+    // grows, so that the polls put little load on the brokers.
+    static std::uint64_t poll_pause_ns(std::uint64_t elapsed_ns) {
+        return std::clamp<std::uint64_t>(elapsed_ns / 20, 5'000'000, 100'000'000);
+    }
+
+    // Returns the result of `wait`, which gets a timeout in milliseconds, within the start timeout.
+    // A watched fault polls instead, because only a poll that fails shows an unfinished recovery.
+    template <class Wait>
+    auto await_recovery(const Wait& wait) -> decltype(wait(0)) {
+        if (!tools_.is_watched) return wait(tools_.start_timeout_ms);
+        PacedClock& clock = machine_clock();
+        const std::uint64_t begin_ns = clock.monotonic_ns();
+        for (;;) {
+            const std::uint64_t asked_ns = clock.monotonic_ns();
+            auto result = wait(0);
+            if (result) return result;
+            last_unfinished_ns_ = asked_ns;
+            if (result.error().code != Errc::kTimeout) return result;
+            if ((asked_ns - begin_ns) / 1'000'000 >= tools_.start_timeout_ms) {
+                return Error{
+                    Errc::kTimeout,
+                    fmt::format("{} did not recover within {} ms; the last poll found: {}",
+                                facts().name, tools_.start_timeout_ms, result.error().message)};
+            }
+            clock.wait_until(clock.monotonic_ns() + poll_pause_ns(asked_ns - begin_ns));
+        }
+    }
+
     NodeFacts facts() const { return tools_.nodes.facts(node_); }
 
     // Ends the healing of a fault that the node can survive.  A node that has exited is started
@@ -47,6 +80,7 @@ protected:
     const std::uint32_t node_;
 
     bool has_survived_ = false;  // The node needs no restart, so await_healed() does not wait.
+    std::uint64_t last_unfinished_ns_ = 0;
 };
 
 // A fault that starts with a signal to the node.
