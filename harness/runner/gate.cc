@@ -6,6 +6,7 @@
 #include <set>
 
 #include "harness/report/client_bound.h"
+#include "harness/workload/client_limit.h"
 #include "harness/workload/rate_search.h"
 
 namespace walrus::harness {
@@ -13,14 +14,16 @@ namespace {
 
 // Returns why the system was not offered the load that its row asks for, or "".
 std::string why_load_was_incomplete(const SystemResult& system) {
-    bool has_offered_rate = false;
+    bool has_met_limit = false;
     for (const Repetition& repetition : system.repetitions) {
         if (!repetition.error.empty() || !repetition.rejected.empty()) continue;
-        if (repetition.write.has_unconfirmed_search())
-            return unfinished_search_text(repetition.write);
-        has_offered_rate = has_offered_rate || repetition.write.offered_rate_per_s > 0;
+        const WriteFigures& write = repetition.write;
+        if (write.has_unconfirmed_search()) return unfinished_search_text(write);
+        const bool has_missed_rate =
+            write.offered_rate_per_s > 0 && !has_reached_offered_rate(write, repetition.read);
+        has_met_limit = has_met_limit || has_missed_rate || !write.search.empty();
     }
-    const std::string evidence = has_offered_rate ? usual_client_limit(system) : "";
+    const std::string evidence = has_met_limit ? client_bottleneck_of(system) : "";
     return evidence.empty() ? "" : "the client is the bottleneck: " + evidence;
 }
 

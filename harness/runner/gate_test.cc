@@ -164,5 +164,21 @@ TEST(NoVerdict, ASearchNeedsAConfirmedRateThatTheClientDidNotLimit) {
     EXPECT_THAT(no_verdict_reason(system, 1), HasSubstr("the client is the bottleneck"));
 }
 
+TEST(NoVerdict, AClientProgramThatLimitedASearchOrAFixedRateLeavesNone) {
+    SystemResult system;
+    WriteFigures& write = system.repetitions.emplace_back().write;
+    write.counters["client_bottleneck"] = "a request waited";
+    write.window_ns = 1'000'000'000;
+    write.records = 100;
+    EXPECT_EQ(no_verdict_reason(system, 1), "") << "at full speed, the rate is a lower bound";
+    write.offered_rate_per_s = 200;
+    EXPECT_THAT(no_verdict_reason(system, 1), HasSubstr("a request waited"));
+    write.offered_rate_per_s = 100;
+    EXPECT_EQ(no_verdict_reason(system, 1), "");
+    write.search.resize(1);
+    write.sustained_rate_per_s = 100;
+    EXPECT_THAT(no_verdict_reason(system, 1), HasSubstr("a request waited"));
+}
+
 }  // namespace
 }  // namespace walrus::harness

@@ -15,7 +15,6 @@ constexpr std::uint64_t kMinJudgedClientNs = 300'000'000;
 constexpr double kSaturatedThreadShare = 0.8;
 // On a busy host, a thread that wakes up often mostly waits for a CPU although it has little work.
 constexpr double kMinWorkingThreadShare = 0.15;
-constexpr double kReachedRateShare = 0.95;
 // A step far above the result can saturate the client although the system failed first.
 constexpr double kDecidingStepFactor = 1.25;
 
@@ -84,14 +83,18 @@ std::string saturated_client(const std::vector<ClientCost>& clients, const Broke
     return "";
 }
 
-std::string client_limit_of(const WriteFigures& write, const ReadFigures& read) {
-    if (!write.search.empty()) return client_limit_of_search(write);
+bool has_reached_offered_rate(const WriteFigures& write, const ReadFigures& read) {
     const double offered =
         static_cast<double>(write.offered_rate_per_s) * static_cast<double>(write.window_ns) / 1e9;
     const bool is_tail = read.readers > 0 && read.backlog_records == 0;
     const std::uint64_t delivered =
         is_tail ? std::min(write.records, read.records / read.readers) : write.records;
-    if (offered > 0 && static_cast<double>(delivered) >= kReachedRateShare * offered) return "";
+    return offered > 0 && static_cast<double>(delivered) >= kReachedRateShare * offered;
+}
+
+std::string client_limit_of(const WriteFigures& write, const ReadFigures& read) {
+    if (!write.search.empty()) return client_limit_of_search(write);
+    if (has_reached_offered_rate(write, read)) return "";
     return saturated_client(write.clients, read.backlog_records > 0 ? read.broker : write.broker);
 }
 

@@ -32,6 +32,11 @@ private:
 // that waits for a CPU is not idle, so the result also holds on a busy host.
 std::string saturated_client(const std::vector<ClientCost>& clients, const BrokerCost& brokers);
 
+inline constexpr double kReachedRateShare = 0.95;
+
+// Returns true if the load had a fixed rate, and kReachedRateShare of that rate was delivered.
+bool has_reached_offered_rate(const WriteFigures& write, const ReadFigures& read);
+
 // Returns the evidence that a client limited the measured rate, or "".  A load that reached its
 // offered rate had no limit.  For a rate search, the steps just above its result decide.
 std::string client_limit_of(const WriteFigures& write, const ReadFigures& read);
