@@ -72,7 +72,7 @@ fault = [{ kind = "kill", target = "all", at = "100ms", after_acks = 80 }]
 """
 BENCHMARK = SYSTEM + """name = "benchmark"
 repetitions = 1
-workload = { duration = "3s", writers = 2, load = "open", rate_per_s = 200 }
+workload = { duration = "3s", writers = 2, rate_per_s = 200, outstanding = 20 }
 row = [{ name = "r", durability = "process", systems = ["s"] }]
 """
 

@@ -430,6 +430,19 @@ workload = {{ partitions = 4, keys = 100, groups = 1, rate_per_s = 500, {workloa
                          "walrus|event-loop")
         self.assertIn("Threads:", output)
 
+    def test_a_window_that_is_too_small_for_the_rate_is_not_blamed_on_the_broker(self):
+        scenario = self.scenario("linger_ms = 200", 'duration = "3s", outstanding = 4', "process")
+        self.assertIn("its window (outstanding = 4) limits the rate",
+                      self.harness("run", "--no-gate", scenario, code=11))
+        self.assert_verified()
+
+    def test_a_search_starts_at_the_rate_of_its_row(self):
+        scenario = self.scenario("nodes = 1", 'duration = "400ms", warmup = "0s"', "process")
+        changes = ("measure=max-rate", "p99=1ns", "workload.rate_per_s=1")
+        self.harness("run", "--no-gate", *(f"--set=row.0.{each}" for each in changes), scenario,
+                     code=1)
+        self.assertEqual(self.repetition()["write"]["search"][0]["rate_per_s"], 1)
+
     def test_a_backlog_that_the_broker_has_in_memory_is_not_cold(self):
         self.harness("run", "--no-gate", "--set", "row.0.measure=drain",
                      self.scenario("nodes = 1", 'max_bytes = "4MB", cold = true'), code=1)

@@ -7,8 +7,8 @@
 
 namespace walrus::harness {
 
-// Returns the evidence and advice if a client's CPU limited at least half of the repetitions, or
-// "".
+// Returns the evidence and advice if a client's CPU or window limited at least half of the
+// repetitions, or "".
 std::string usual_client_limit(const SystemResult& system);
 
 // Returns the same, or the evidence that a driver's client program limited some repetition.

@@ -226,7 +226,8 @@ void fill_stream_table(const RunResult& result, Table& table) {
     for (TableLine& entry : table.lines) {
         const Line& line = *entry.line;
         const std::uint64_t rate = workload_of(result, line).rate_per_s;
-        entry.heading = is_sweep ? "" : with_offered_rate(entry.heading, rate);
+        if (is_sweep || line.measure != Measure::kMaxRate)
+            entry.heading = is_sweep ? "" : with_offered_rate(entry.heading, rate);
         const std::string offered = rate == 0 ? "max" : format_count(rate);
         entry.cells = {{is_sweep ? offered : line.system, ""}};
         if (has_results(line)) {

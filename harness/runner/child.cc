@@ -97,7 +97,7 @@ Status do_write(const Registry& registry, const Job& job, RowObjectStore* object
     figures = std::move(load->write);
     figures.open_ns = open_ns;
     if (figures.effective_config.empty()) figures.effective_config = system->effective_config();
-    figures.counters = system->counters();
+    figures.counters.merge(system->counters());
     figures.version = version_of(registry, job);
     answer.read = std::move(load->read);
     answer.journal = std::move(load->journal);

@@ -38,8 +38,9 @@ struct StreamPhase {
     Window window;
     bool produces = true;
     bool consumes = true;
-    std::uint64_t rate_per_s = 0;  // For all producers together.  0 means as fast as possible.
-    std::uint64_t max_bytes = 0;   // For all producers together.  0 means no limit.
+    std::uint64_t rate_per_s = 0;   // For all producers together.  0 means as fast as possible.
+    std::uint64_t max_bytes = 0;    // For all producers together.  0 means no limit.
+    std::uint32_t outstanding = 0;  // For each producer.  0 means that of the workload.
 };
 
 // The counters are totals since the generator started.

@@ -150,7 +150,8 @@ void ProducerClient::send_at_full_speed() {
 
 bool ProducerClient::send(std::uint64_t due_ns) {
     const GeneratorPlan& plan = context_.plan;
-    const std::uint64_t outstanding = plan.workload.outstanding;
+    const std::uint64_t outstanding =
+        phase_.outstanding > 0 ? phase_.outstanding : plan.workload.outstanding;
     // A full window is refilled by a quarter at once, to save context switches.
     // A transaction is its own window.
     const std::uint32_t transaction = plan.workload.stream.transaction;

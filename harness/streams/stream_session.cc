@@ -9,6 +9,7 @@
 #include "harness/driver/settings.h"
 #include "harness/metrics/plain_read.h"
 #include "harness/streams/record_source.h"
+#include "harness/workload/window_limit.h"
 
 namespace walrus::harness {
 namespace {
@@ -18,6 +19,7 @@ constexpr std::uint64_t kJoinTimeoutNs = 100 * kOneSecondNs;
 constexpr std::uint64_t kJoinPollNs = 10'000'000;
 constexpr std::uint64_t kDefaultLateAfterNs = 10'000'000;
 constexpr std::uint64_t kSearchStepNs = 4 * kOneSecondNs;
+constexpr std::uint64_t kDefaultSearchStartPerS = 1'000;
 constexpr std::uint64_t kMaxIntervals = 600;
 constexpr std::uint64_t kUntimedWindowNs = 86'400 * kOneSecondNs;
 
@@ -346,18 +348,31 @@ Result<PhaseReport> StreamSession::search_max_rate() {
         if (!result) return result.error();
         return result->report(request_);
     };
-    return harness::search_max_rate(
-        row, std::max<std::uint64_t>({workload_.rate_per_s, filling_per_s, 1'000}), run_step);
+    const std::uint64_t start_per_s =
+        workload_.rate_per_s > 0 ? workload_.rate_per_s : kDefaultSearchStartPerS;
+    return harness::search_max_rate(row, std::max(start_per_s, filling_per_s), run_step);
 }
 
 Result<PhaseReport> StreamSession::run_measure() {
-    tolerates_errors_ = request_.row.measure != Measure::kMaxRate;
-    switch (request_.row.measure) {
-        case Measure::kMaxRate: return search_max_rate();
-        case Measure::kCatchUp:
-        case Measure::kDrain: return run_backlog();
-        default: return run_window(workload_.warmup_ns, workload_.duration_ns);
-    }
+    const Measure measure = request_.row.measure;
+    tolerates_errors_ = measure != Measure::kMaxRate;
+    if (measure == Measure::kCatchUp || measure == Measure::kDrain) return run_backlog();
+    auto report = measure == Measure::kMaxRate
+                      ? search_max_rate()
+                      : run_window(workload_.warmup_ns, workload_.duration_ns);
+    if (!report) return report;
+    const auto run_probe = [&](const WindowProbe& probe) -> Result<PhaseReport> {
+        if (options_.progress) options_.progress("checking whether outstanding limited the rate");
+        StreamPhase phase = next_phase(probe.warmup_ns, probe.duration_ns);
+        phase.rate_per_s = probe.rate_per_s;
+        phase.outstanding = probe.outstanding;
+        const auto result = run_phase(phase);
+        if (!result) return result.error();
+        return result->report(request_);
+    };
+    tolerates_errors_ = false;
+    check_window_limit(request_.row, run_probe, *report);
+    return report;
 }
 
 Result<StreamEvidence> StreamSession::finish(WriteFigures& write) {

@@ -83,6 +83,7 @@ WALRUS_JSON_KEYS(StreamPhase) {
     io("consumes", v.consumes);
     io("rate_per_s", v.rate_per_s);
     io("max_bytes", v.max_bytes);
+    io.later("outstanding", v.outstanding);
 }
 
 WALRUS_JSON_KEYS(GeneratorStatus) {

@@ -4,12 +4,14 @@
 #include <memory>
 #include <utility>
 
+#include "harness/driver/in_short.h"
 #include "harness/metrics/paced_clock.h"
 #include "harness/metrics/plain_read.h"
 #include "harness/workload/client_limit.h"
 #include "harness/workload/footprint.h"
 #include "harness/workload/rate_search.h"
 #include "harness/workload/session.h"
+#include "harness/workload/window_limit.h"
 
 namespace walrus::harness {
 namespace {
@@ -74,6 +76,23 @@ Result<PhaseReport> run_measure(LoadSession& session, const LoadRequest& request
     return Error{Errc::kInvalidArgument, "unknown measure"};
 }
 
+// Runs a probe, and adds its records to the totals of `measured`.
+Result<PhaseReport> run_window_probe(LoadSession& session, const Row& row, const WindowProbe& probe,
+                                     WriteFigures& measured) {
+    PhasePlan phase{.workload = row.workload};
+    phase.workload.rate_per_s = probe.rate_per_s;
+    phase.workload.outstanding = probe.outstanding;
+    phase.workload.warmup_ns = probe.warmup_ns;
+    phase.workload.duration_ns = probe.duration_ns;
+    phase.workload.max_bytes = 0;
+    auto report = session.run(phase);
+    if (!report) return report;
+    measured.sent = report->write.sent;
+    measured.failed = report->write.failed;
+    measured.unknown = report->write.unknown;
+    return report;
+}
+
 SearchStep judge_search_step(const PhaseReport& phase, const Row& row, std::uint64_t rate_per_s) {
     const WriteFigures& write = phase.write;
     const double seconds = static_cast<double>(write.window_ns) / kNsPerSecond;
@@ -131,6 +150,13 @@ Result<LoadReport> run_load(System& system, const LoadRequest& request, PacedClo
     if (!session) return std::move(session).error();
     auto phase = run_measure(**session, request);
     if (!phase) return std::move(phase).error();
+    // An embedded engine has no client.  The appends in flight are a part of its workload.
+    if (!system.processes().empty() || system.effective_config().contains(kExternalCluster)) {
+        const auto run_probe = [&](const WindowProbe& probe) {
+            return run_window_probe(**session, row, probe, phase->write);
+        };
+        check_window_limit(row, run_probe, *phase);
+    }
     return LoadReport{.write = std::move(phase->write),
                       .read = std::move(phase->read),
                       .journal = (*session)->journal(),

@@ -30,7 +30,7 @@ nodes = 3
 """
 BENCHMARK = """name = "s"
 repetitions = 1
-workload = { warmup = "0s", duration = "500ms", rate_per_s = 200, load = "open" }
+workload = { warmup = "0s", duration = "500ms", rate_per_s = 200, outstanding = 100 }
 row = [{ name = "r", durability = "process", ending = "keep", systems = ["w"] }]
 [[system]]
 name = "w"
