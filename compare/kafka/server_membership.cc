@@ -48,15 +48,16 @@ Result<std::string> ServerGroup::remove(std::uint32_t node) {
 // that knows of the removal decides.
 bool ServerGroup::is_leaving(std::uint32_t node) const {
     const std::uint32_t id = id_of(node);
-    bool is_draining = false;
+    bool is_unfinished = false;
     for (std::uint32_t i = 0; i < count(); ++i) {
         const std::uint32_t asked = (node + 1 + i) % count();
         if (!runs(asked) || harness::process_state(nodes_.facts(asked).pid) == 'T') continue;
         const auto state = ask_broker_state(admin_of(asked), id);
         if (state ? *state == "removed" : state.error().code == Errc::kNotFound) return false;
-        if (!state || *state != "draining") continue;
+        // A leaving broker that is killed is reported as down instead of draining.
+        if (!state || *state == "live") continue;
         if (asked == node) return true;  // It is the last broker that is asked.
-        is_draining = true;
+        is_unfinished = true;
     }
     // A broker stops responding as soon as it learns of its removal.
     const auto has_logged_removal = [&] {
@@ -64,7 +65,7 @@ bool ServerGroup::is_leaving(std::uint32_t node) const {
         return log.find(fmt::format("broker {} was removed from the cluster", id)) !=
                std::string::npos;
     };
-    return is_draining && !has_logged_removal();
+    return is_unfinished && !has_logged_removal();
 }
 
 Result<std::string> ServerGroup::join(std::uint32_t node) {
