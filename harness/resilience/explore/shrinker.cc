@@ -87,7 +87,7 @@ Status Shrinker::shrink(Trial failure) {
 
 std::optional<bool> Shrinker::still_fails(const std::string& text, int attempts) {
     if (text == failure_->task.text) return true;
-    // A step that another step refers to cannot be removed alone.
+    // The rest of the scenario can require a removed part.
     if (!runner_.parse(text)) return false;
     Evidence& evidence = evidence_[text];
     while (evidence.without_failure < attempts) {

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <numeric>
 
 #include "harness/scenario/scenario_parts.h"
 #include "harness/scenario/toml_document.h"
@@ -70,6 +71,30 @@ void keep_distances(const ResilienceScenario& scenario, const std::vector<bool>&
     }
 }
 
+// Returns the position of the step during which this one runs, or else its own position.
+std::size_t outer_step(const std::vector<FaultPlan>& plans, std::size_t step) {
+    if (plans[step].during.empty()) return step;
+    return static_cast<std::size_t>(std::ranges::find(plans, plans[step].during, &FaultPlan::name) -
+                                    plans.begin());
+}
+
+// Removes the key `during` from a step, and gives it the start of the outermost step around it.
+// Returns the position of that step.
+std::size_t detach_step(const std::vector<FaultPlan>& plans, std::size_t step, toml::table& table) {
+    std::size_t outermost = step;
+    std::uint64_t at_ns = plans[step].at_ns;
+    while (!plans[outermost].during.empty()) {
+        outermost = outer_step(plans, outermost);
+        at_ns += plans[outermost].at_ns;
+    }
+    table.erase("during");
+    table.erase("at");
+    if (plans[outermost].has_at) table.insert("at", milliseconds_text(at_ns));
+    if (plans[outermost].after_acks > 0)
+        table.insert("after_acks", static_cast<std::int64_t>(plans[outermost].after_acks));
+    return outermost;
+}
+
 }  // namespace
 
 Result<ScenarioSteps> ScenarioSteps::parse(std::string text, const std::string& path) {
@@ -84,9 +109,12 @@ Result<ScenarioSteps> ScenarioSteps::parse(std::string text, const std::string& 
         steps.parts_.push_back(
             {fmt::format("step {} ({})", i + 1, (*root)["fault"][i]["name"].value_or(kind)), kind});
         if (scenario->faults[i].times > 1) steps.repeated_.push_back(i);
+        if (!scenario->faults[i].during.empty()) steps.nested_.push_back(i);
     }
     for (const std::size_t step : steps.repeated_)
         steps.parts_.push_back({"the repetitions of " + steps.parts_[step].label, "times"});
+    for (const std::size_t step : steps.nested_)
+        steps.parts_.push_back({"the key during of " + steps.parts_[step].label, "during"});
     for (const char* table : {"operator", "churn"}) {
         if (!root->contains(table)) continue;
         steps.tables_.emplace_back(table);
@@ -100,16 +128,36 @@ std::string ScenarioSteps::text_with(const std::vector<std::size_t>& kept) const
     const auto keeps = [&](std::size_t part) { return std::ranges::count(kept, part) > 0; };
     toml::table root = parse_toml(text_, "", {}).value_or(toml::table());
     for (std::size_t i = 0; i < tables_.size(); ++i)
-        if (!keeps(step_count_ + repeated_.size() + i)) root.erase(tables_[i]);
+        if (!keeps(parts_.size() - tables_.size() + i)) root.erase(tables_[i]);
     toml::array* steps = root["fault"].as_array();
     if (steps == nullptr) return document_text(root);
     for (std::size_t i = 0; i < repeated_.size(); ++i) {
         if (keeps(step_count_ + i)) continue;
         for (const char* key : {"times", "every"}) (*steps)[repeated_[i]].as_table()->erase(key);
     }
-    std::vector<bool> is_kept(step_count_);
-    for (std::size_t step = 0; step < step_count_; ++step) is_kept[step] = keeps(step);
-    keep_distances(scenario_, is_kept, *steps);
+    // A step that loses its `during` moves to the position after the step that was around it.
+    std::vector<std::pair<std::size_t, bool>> ranks;
+    ranks.reserve(step_count_);
+    for (std::size_t step = 0; step < step_count_; ++step) ranks.emplace_back(step, false);
+    for (std::size_t i = 0; i < nested_.size(); ++i) {
+        const std::size_t step = nested_[i];
+        const bool stays_nested =
+            keeps(step_count_ + repeated_.size() + i) && keeps(outer_step(scenario_.faults, step));
+        if (keeps(step) && !stays_nested)
+            ranks[step] = {detach_step(scenario_.faults, step, *(*steps)[step].as_table()), true};
+    }
+    std::vector<std::size_t> order(step_count_);
+    std::iota(order.begin(), order.end(), 0);
+    std::ranges::stable_sort(order, {}, [&](std::size_t step) { return ranks[step]; });
+    toml::array ordered;
+    std::vector<bool> is_kept;
+    for (const std::size_t step : order) {
+        ordered.push_back(std::move(*(*steps)[step].as_table()));
+        is_kept.push_back(keeps(step));
+    }
+    *steps = std::move(ordered);
+    if (const auto changed = parse_resilience(document_text(root), scenario_.path))
+        keep_distances(*changed, is_kept, *steps);
     for (std::size_t step = step_count_; step-- > 0;)
         if (!is_kept[step]) steps->erase(steps->begin() + static_cast<std::ptrdiff_t>(step));
     if (steps->empty()) root.erase("fault");

@@ -35,5 +35,21 @@ TEST(ScenarioSteps, RepetitionsAndTheOperatorAreRemovedSeparately) {
     EXPECT_FALSE(shrunk->load.operator_plan.is_active());
 }
 
+TEST(ScenarioSteps, AStepLosesItsDuringAloneOrWithTheStepThatItNames) {
+    const auto steps = ScenarioSteps::parse(std::string(kStepsHead) + R"(fault = [
+        { kind = "kill", during = "burst", at = "100ms" }, { kind = "term" },
+        { kind = "load-burst", name = "burst", duration = "2s" }])",
+                                            "s.toml");
+    ASSERT_TRUE(steps) << steps.error().message;
+    ASSERT_EQ(steps->parts().size(), 4U);
+    for (const std::vector<std::size_t>& kept : {std::vector<std::size_t>{0, 1, 3}, {0, 1, 2}}) {
+        const auto shrunk = parse_resilience(steps->text_with(kept), "s.toml");
+        ASSERT_TRUE(shrunk) << shrunk.error().message;
+        EXPECT_EQ(shrunk->faults.back().kind, FaultKind::kKill);
+        EXPECT_FALSE(shrunk->faults.back().is_timed());
+    }
+    EXPECT_THAT(steps->text_with({0, 2, 3}), ::testing::HasSubstr("during"));
+}
+
 }  // namespace
 }  // namespace walrus::harness
