@@ -212,9 +212,11 @@ void BenchCommand::add_load_options(CLI::App& bench) {
 Status BenchCommand::save(std::vector<SystemSpec> systems, const TopicFacts& topic) const {
     std::set<std::string> omitted;
     for (SystemSpec& system : systems) {
+        const Settings masked = mask_secrets(system.settings);
         std::erase_if(system.settings, [&](const auto& setting) {
-            if (is_secret(setting.first)) omitted.insert(setting.first);
-            return is_secret(setting.first);
+            const bool has_secret = masked.at(setting.first) != setting.second;
+            if (has_secret) omitted.insert(setting.first);
+            return has_secret;
         });
     }
     const auto text = bench_scenario_text(arguments_, std::move(systems), topic);

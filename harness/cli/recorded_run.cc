@@ -11,6 +11,7 @@
 
 #include "harness/driver/command_template.h"
 #include "harness/driver/file_descriptor.h"
+#include "harness/driver/private_directory.h"
 #include "harness/driver/shell_word.h"
 #include "harness/scenario/saved_scenario.h"
 #include "harness/scenario/toml_text.h"
@@ -70,7 +71,7 @@ bool names_relative_file(const std::string& command) {
 }
 
 fs::path replayed_files(const std::string& data_directory) {
-    return real_directory(data_directory) / fmt::format("replayed-files-{}", ::getpid());
+    return real_directory(data_directory) / fmt::format("{}{}", kReplayedFilesPrefix, ::getpid());
 }
 
 }  // namespace
@@ -85,27 +86,18 @@ Result<RecordedRun> RecordedRun::open(RecordedRunArguments arguments) {
     run.arguments_.bundle = std::move(*bundle);
     run.kind_ = recorded_kind(run.bundle()).value_or(Kind::kFaults);
     run.record_ = std::move(*record);
-    WALRUS_RETURN_IF_ERROR(run.choose_files());
+    run.choose_files();
     return run;
 }
 
-Status RecordedRun::choose_files() {
-    if (!record_ || !arguments_.files.empty()) return {};
-    std::vector<std::string> missing;
-    bool has_originals = true;
+void RecordedRun::choose_files() {
+    if (!record_ || !arguments_.files.empty()) return;
     for (const auto& [name, reason] : record_->left_out) {
-        const fs::path copy = (fs::path(bundle()) / record_->copy / name).lexically_normal();
-        if (is_present(copy)) continue;
-        missing.push_back(fmt::format("{}, because {}", copy.string(), reason));
-        has_originals = has_originals && is_present(fs::path(record_->original) / name);
+        if (is_present((fs::path(bundle()) / record_->copy / name).lexically_normal())) continue;
+        const bool has_original = is_present(fs::path(record_->original) / name);
+        (has_original ? borrowed_ : missing_).push_back(name);
+        uses_originals_ = uses_originals_ || (has_original && reason != kSecretFileReason);
     }
-    if (missing.empty()) return {};
-    uses_originals_ = has_originals;
-    if (has_originals) return {};
-    return Error{Errc::kNotFound,
-                 fmt::format("cannot run {}: these files were left out of it:\n  {}\nCopy them to "
-                             "these paths, or pass --files with a directory like the original {}",
-                             bundle(), fmt::join(missing, "\n  "), record_->original)};
 }
 
 void RecordedRun::place_files_in(const std::string& data_directory) {
@@ -124,12 +116,31 @@ Status RecordedRun::refresh_files() const {
     const fs::path target = replayed_files(data_directory_);
     std::error_code error;
     fs::remove_all(target, error);
+    WALRUS_RETURN_IF_ERROR(make_private_directory(target));
     // An archive may have dropped the empty directories.
     WALRUS_RETURN_IF_ERROR(make_directories(directory()));
     const std::string source = bundle() + "/files";
-    if (!is_present(source)) return {};
-    fs::copy(source, target / "files", fs::copy_options::recursive, error);
-    return error ? os_error("copy", source, error.value()) : Status();
+    if (is_present(source)) fs::copy(source, target / "files", fs::copy_options::recursive, error);
+    if (error) return os_error("copy", source, error.value());
+    for (const std::string& name : borrowed_) {
+        const fs::path original = fs::path(record_->original) / name;
+        const fs::path copy = (fs::path(directory()) / name).lexically_normal();
+        if (!copy.string().starts_with((target / "files/").string()))
+            return Error{
+                Errc::kCorruption,
+                fmt::format("cannot read {}/files.json: {} lies outside the directory files",
+                            bundle(), name)};
+        WALRUS_RETURN_IF_ERROR(make_directories(copy.parent_path()));
+        fs::copy_file(original, copy, error);
+        if (error) return os_error("copy", original, error.value());
+    }
+    // What the runs save must name a directory that has the left-out files after this copy is gone.
+    const bool was_supplied = borrowed_.empty() && !record_->left_out.empty();
+    return write_files_record(
+        target,
+        {.original = was_supplied ? real_directory(fs::path(bundle()) / record_->copy).string()
+                                  : record_->original,
+         .copy = record_->copy});
 }
 
 void RecordedRun::remove_files() const {
@@ -140,27 +151,42 @@ void RecordedRun::remove_files() const {
 
 std::vector<std::string> RecordedRun::notes() const {
     if (!record_ || !arguments_.files.empty()) return {};
-    if (uses_originals_) {
-        return {fmt::format("Using the files in {}, because the bundle lacks {}: {}.",
-                            record_->original, record_->left_out.begin()->first,
-                            record_->left_out.begin()->second)};
-    }
+    std::vector<std::string> notes;
+    if (!borrowed_.empty())
+        notes.push_back(fmt::format("Using {} in {}, because the bundle lacks {}.",
+                                    uses_originals_ ? "all files" : "the originals",
+                                    record_->original, fmt::join(borrowed_, ", ")));
+    if (uses_originals_) return notes;
     const fs::path copies = fs::path(bundle()) / record_->copy;
     for (const auto& [path, size] : files_below(bundle() + "/files")) {
         const fs::path original =
             (record_->original / fs::path(path).lexically_relative(copies)).lexically_normal();
         const auto content = read_whole_file(original);
         if (!content || *content == read_whole_file(path).value_or("")) continue;
-        return {
+        notes.push_back(
             fmt::format("Using the bundle's copy of {}, which has changed since. To test the "
                         "change, pass --files {}.",
-                        original.string(), quoted_for_shell(record_->original))};
+                        original.string(), quoted_for_shell(record_->original)));
+        break;
     }
-    return {};
+    return notes;
 }
 
-Status RecordedRun::check_needs_no_files(const std::vector<SystemSpec>& systems,
-                                         const std::vector<FaultPlan>& faults) const {
+Status RecordedRun::check_files(const std::vector<SystemSpec>& systems,
+                                const std::vector<FaultPlan>& faults) const {
+    if (record_ && !missing_.empty()) {
+        std::string list;
+        for (const std::string& name : missing_)
+            list +=
+                fmt::format("  {}, because {}\n",
+                            (fs::path(bundle()) / record_->copy / name).lexically_normal().string(),
+                            record_->left_out.at(name));
+        return Error{
+            Errc::kNotFound,
+            fmt::format("cannot run {}: these files were left out of it:\n{}Copy them to "
+                        "these paths, or pass --files with a directory like the original {}",
+                        bundle(), list, record_->original)};
+    }
     if (!directory().empty()) return {};
     const auto lacks_directory = [](const SystemSpec& system) {
         const auto found = system.settings.find("driver_dir");
@@ -192,14 +218,11 @@ Result<ProofTask> RecordedRun::load_faults() const {
         if (!record_ && !directory().empty() && system.settings.contains("driver_dir"))
             system.settings["driver_dir"] = directory();
     }
-    WALRUS_RETURN_IF_ERROR(check_needs_no_files(task->scenario.systems, task->scenario.faults));
     return task;
 }
 
 Result<Scenario> RecordedRun::load_benchmark() const {
-    auto scenario = load_saved_benchmark(bundle(), directory(), arguments_.overrides);
-    if (scenario) WALRUS_RETURN_IF_ERROR(check_needs_no_files(scenario->systems, {}));
-    return scenario;
+    return load_saved_benchmark(bundle(), directory(), arguments_.overrides);
 }
 
 }  // namespace walrus::harness

@@ -21,7 +21,7 @@ public:
     enum class Kind { kFaults, kBenchmark, kCrashPoint };
 
     // The path can also be the output of `explore` or `shrink` with one failure.  Fails, and says
-    // what to pass or to copy, if the path is no bundle or if files are missing.
+    // what to pass, if the path is no bundle.
     static Result<RecordedRun> open(RecordedRunArguments arguments);
 
     Kind kind() const { return kind_; }
@@ -40,20 +40,23 @@ public:
     // first.
     Result<ProofTask> load_faults() const;
     Result<Scenario> load_benchmark() const;
+    // Fails, and says what to copy or to pass, if files that the scenario needs are missing.
+    Status check_files(const std::vector<SystemSpec>& systems,
+                       const std::vector<FaultPlan>& faults) const;
 
 private:
-    // Decides between the copies and the original files.
-    Status choose_files();
+    // Decides where the files that were left out of the bundle come from.
+    void choose_files();
     // Returns the directory from which the scenario's paths start, or "" if it has none.
     std::string directory() const;
-    // Fails if a bundle without copies needs files that the user has not supplied.
-    Status check_needs_no_files(const std::vector<SystemSpec>& systems,
-                                const std::vector<FaultPlan>& faults) const;
 
     RecordedRunArguments arguments_;
     Kind kind_ = Kind::kFaults;
     std::optional<FilesRecord> record_;
-    bool uses_originals_ = false;  // The bundle lacks files, but the original directory has them.
+    std::vector<std::string> borrowed_;  // Left-out files that the original directory still has.
+    std::vector<std::string> missing_;   // Left-out files that it no longer has.
+    bool uses_originals_ =
+        false;  // A borrowed file cannot be copied, so the run is in the original.
     std::string data_directory_;
 };
 

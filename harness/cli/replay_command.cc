@@ -56,6 +56,12 @@ ExitCode fail_to_replay(const Error& error, ExitCode code) {
     return code;
 }
 
+// Reports the missing files and the masked secrets in one error.
+Status both_supplied(const Status& files, const Status& secrets) {
+    if (files || secrets) return files ? secrets : files;
+    return Error{files.error().code, files.error().message + "\n" + secrets.error().message};
+}
+
 // Fails, and says how to supply it, if a system's program is not on this host.
 Status check_programs(const std::vector<SystemSpec>& systems, const std::string& bundle,
                       const Registry& registry) {
@@ -200,7 +206,9 @@ ExitCode ReplayCommands::run_benchmark_again(const RecordedRun& recorded, const 
                                              Prover* prover, const Terminal& terminal) {
     const auto before = read_bundle(recorded.bundle());
     const auto scenario = before ? recorded.load_benchmark() : before.error();
-    Status usable = scenario ? check_secrets_supplied(*scenario) : scenario.error();
+    Status usable = scenario ? both_supplied(recorded.check_files(scenario->systems, {}),
+                                             check_secrets_supplied(*scenario))
+                             : scenario.error();
     if (usable && !system_.empty())
         usable = Error{Errc::kInvalidArgument, "--system applies only to fault injection bundles"};
     if (usable) usable = check_against(*scenario, registry);
@@ -239,7 +247,9 @@ ExitCode ReplayCommands::run_faults_again(const RecordedRun& recorded, const Reg
                        fmt::format("several systems failed, so choose one with --system: {}",
                                    fmt::join(*names, ", "))};
     }
-    if (usable) usable = check_secrets_supplied(*task);
+    if (usable)
+        usable = both_supplied(recorded.check_files(scenario.systems, scenario.faults),
+                               check_secrets_supplied(*task));
     if (usable)
         usable =
             is_finding ? check_explorable(scenario, registry) : check_against(scenario, registry);

@@ -40,11 +40,12 @@ public:
           options_(options),
           random_(random),
           workspace_(std::move(workspace)),
-          jobs_(options.executable) {}
+          jobs_(options.executable),
+          secrets_(secrets_of(task)) {}
 
     Result<ProofResult> run(const ProofProgress& on_progress) {
         result_.scenario = task_.scenario.name;
-        result_.title = task_.scenario.title;
+        result_.title = secrets_.mask(task_.scenario.title);
         const std::string begun = utc_now();
         WALRUS_RETURN_IF_ERROR(make_directories(workspace_.bundle() + "/histories"));
         WALRUS_RETURN_IF_ERROR(save_scenario(
@@ -54,7 +55,7 @@ public:
             if (noted_signal() != 0) break;
             if (const Status present = check_parts(system); !present) {
                 result_.skipped.push_back(
-                    fmt::format("{}: {}", system.name, present.error().message));
+                    fmt::format("{}: {}", system.name, secrets_.mask(present.error().message)));
                 continue;
             }
             if (const auto reason = why_disk_limits_use_fuse(task_.scenario)) {
@@ -79,13 +80,14 @@ public:
         const json about = {{"run",
                              {{"uuid", make_uuid(random_)},
                               {"begun", begun},
-                              {"command_line", options_.command_line},
+                              {"command_line", secrets_.mask(options_.command_line)},
                               {"seed", task_.scenario.seed},
                               {"harness", std::string(build_commit())}}},
                             {"host", machine_facts(workspace_.data())},
-                            {"overrides", mask_overrides(task_.overrides)},
+                            {"overrides", mask_overrides(task_.overrides, secrets_)},
                             {"overrides_are_applied", true}};
         workspace_.close();
+        WALRUS_RETURN_IF_ERROR(secrets_.mask_files(workspace_.bundle() + "/logs"));
         WALRUS_RETURN_IF_ERROR(write_proof(workspace_.bundle(), result_, about));
         return std::move(result_);
     }
@@ -121,11 +123,12 @@ private:
             fmt::format("{}/histories/{}.jsonl", workspace_.bundle(), system.name);
         std::error_code ignored;
         std::filesystem::remove(history, ignored);  // An earlier attempt may have left one.
-        const Status done = run_child(system, history, overrides);
+        Status done = run_child(system, history, overrides);
+        if (const Status masked = mask_message_lines(history, secrets_); done) done = masked;
         auto found = read_history(history);
         ProofRun run{.system = system.name, .error = {}, .history = {}, .judgement = {}};
         if (found) run = judge_run(system.name, std::move(*found), task_.scenario.check);
-        if (!done) run.error = mask_secrets_in_message(done.error().message, system);
+        if (!done) run.error = secrets_.mask(done.error().message);
         if (!explains_power_cuts(run.history, run.judgement)) remove_disk_states(system);
         return run;
     }
@@ -162,7 +165,7 @@ private:
             jobs_.ask(job, workspace_.log_path(as_file_name(system.name) + ".log"),
                       worker_timeout_ms(task_.scenario, system, options_.child_slack_ms));
         for (const std::string& message : heal_remaining_faults(*directory)) {
-            fmt::print(stderr, "walrus-harness: {}\n", message);
+            fmt::print(stderr, "walrus-harness: {}\n", secrets_.mask(message));
         }
         delete_created_topics(jobs_, workspace_, job);
         if (!answer) workspace_.keep_server_logs(*directory, as_file_name(system.name));
@@ -179,6 +182,7 @@ private:
     Random& random_;
     const Workspace workspace_;
     const ChildJobs jobs_;
+    const SecretValues secrets_;
     ProofResult result_;
     std::string plain_disk_system_;  // The last system that could not run on FUSE.
 };

@@ -26,6 +26,8 @@
 #include "harness/runner/warnings.h"
 #include "harness/runner/workspace.h"
 #include "harness/scenario/conditions.h"
+#include "harness/scenario/resilience_secrets.h"
+#include "harness/scenario/saved_scenario.h"
 #include "harness/scenario/scenario_json.h"
 #include "walrus/base/version.h"
 
@@ -112,6 +114,7 @@ public:
         if (!status) result_.notes.push_back(status.error().message);
         close();
         WALRUS_RETURN_IF_ERROR(write_result());
+        WALRUS_RETURN_IF_ERROR(secrets_.mask_files(workspace_.bundle() + "/logs"));
         return std::move(result_);
     }
 
@@ -311,8 +314,9 @@ private:
     }
 
     Status write_result() const {
-        return write_whole_file(workspace_.bundle() + "/result.json",
-                                nlohmann::json(result_).dump(1) + "\n");
+        nlohmann::json document = result_;
+        mask_messages(document, secrets_);
+        return write_whole_file(workspace_.bundle() + "/result.json", document.dump(1) + "\n");
     }
 
     const Scenario& scenario_;
@@ -324,6 +328,7 @@ private:
     MachineProbe probe_;
     QuietGate gate_;
     RepetitionTaker taker_;
+    const SecretValues secrets_ = secrets_of(scenario_);
     RunResult result_;
     Progress progress_;
     std::uint64_t started_ns_ = 0;

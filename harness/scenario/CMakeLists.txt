@@ -11,7 +11,7 @@ walrus_room(harness_scenario COLD
           driver_file.cc faults/fault_toml.cc without_faults.cc
           availability_toml.cc suite_toml.cc steps/steps_toml.cc key_names.cc operator_plan.cc
           saved/saved_scenario.cc saved/scenario_files.cc saved/secret_files.cc toml_document.cc
-          saved/scenario_steps.cc user_operations.cc
+          saved/scenario_steps.cc saved/script_references.cc user_operations.cc
   DEPS         walrus::base walrus::harness_driver nlohmann_json::nlohmann_json
   PRIVATE_DEPS fmt::fmt tomlplusplus::tomlplusplus yaml-cpp
   TESTS        omb/omb_yaml_test.cc resilience_test.cc scenario_test.cc stream_toml_test.cc

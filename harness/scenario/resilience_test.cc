@@ -175,13 +175,6 @@ TEST(Resilience, MaskedTextAndOverridesAreTheSameScenarioWithoutItsSecrets) {
     EXPECT_EQ(changed->title, "token=1");
 }
 
-TEST(Resilience, ASecretIsMaskedInAnErrorMessage) {
-    SystemSpec system;
-    system.settings = {{"client.sasl.password", "hid"}, {"nodes", "3"}};
-    EXPECT_EQ(mask_secrets_in_message("3 brokers rejected hid and hid", system),
-              "3 brokers rejected [hidden] and [hidden]");
-}
-
 TEST(Resilience, FaultsOfADiskNeedADiskThatHasThem) {
     EXPECT_FALSE(needs_fault_disk(*parse_resilience(kSmallProof, "x.toml")));
     const auto cut = parse_resilience(

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "harness/driver/secrets.h"
 #include "harness/scenario/resilience.h"
 
 namespace walrus::harness {
@@ -12,6 +13,10 @@ namespace walrus::harness {
 // applied, and with absolute paths.  The text has only the systems that task.scenario has.  It
 // still has its secrets.
 Result<std::string> resolved_scenario_text(const ProofTask& task);
+
+// Return the secrets in the scenario's settings and commands, and in the files that these name.
+SecretValues secrets_of(const ProofTask& task);
+SecretValues secrets_of(const Scenario& scenario);
 
 // Writes the resolved scenario to `path` without its secrets, and copies the files that its
 // commands name into the same directory (scenario_files.h).  If a file is left out, the saved

@@ -8,7 +8,6 @@
 #include <set>
 
 #include "harness/driver/external_cluster.h"
-#include "harness/driver/secrets.h"
 #include "harness/driver/settings.h"
 #include "harness/scenario/conditions.h"
 #include "harness/scenario/names.h"
@@ -319,12 +318,6 @@ Status check_against(const Scenario& scenario, const Registry& registry) {
     }
     if (problems.empty()) return {};
     return Error{Errc::kInvalidArgument, fmt::format("{}", fmt::join(problems, "\n"))};
-}
-
-Scenario without_secrets(Scenario scenario) {
-    for (SystemSpec& system : scenario.systems) system.settings = mask_secrets(system.settings);
-    for (Row& row : scenario.rows) row.settings = mask_secrets(row.settings);
-    return scenario;
 }
 
 Status select_rows(Scenario& scenario, const std::vector<std::string>& patterns) {

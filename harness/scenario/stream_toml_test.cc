@@ -55,7 +55,7 @@ TEST(StreamToml, NestedSettingsAreJoinedWithDotsAndTheirSecretsAreMasked) {
     EXPECT_EQ(without_secrets(scenario).systems[0].settings.at("client.sasl.password"), "[hidden]");
     EXPECT_EQ(mask_secret_argument("-Xsasl.password=a=b"), "-Xsasl.password=[hidden]");
     EXPECT_EQ(mask_secret_argument("s={ a = 1, 'ssl.key.password' = 'x' }"),
-              "s={ a = 1, 'ssl.key.password' =[hidden]");
+              "s={ a = 1, 'ssl.key.password' = '[hidden]");
     EXPECT_EQ(mask_secret_argument("linger.ms=5"), "linger.ms=5");
 }
 

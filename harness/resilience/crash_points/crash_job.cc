@@ -90,13 +90,15 @@ Status save_finding(const Job& job, const CrashOrder& order, const std::string& 
                    state.acknowledged(),
                    failed.plan.first_record,
                    failed.plan.creates_topic};
+    SecretValues secrets;
+    secrets.add_settings(job.system.settings);
     const Settings files = {
         {"/state.json", saved.dump() + "\n"},
-        {"/scenario.toml", mask_scenario_text(job.proof.text)},
+        {"/scenario.toml", mask_scenario_text(job.proof.text, secrets)},
         {"/calls.txt",
          fmt::format("{}\n",
                      fmt::join(list_calls(state, 2 * state.recording->calls.size() + 1), "\n"))},
-        {"/system.log", mask_secrets_in_message(failed.log, job.system)}};
+        {"/system.log", secrets.mask(failed.log)}};
     for (const auto& [name, text] : files)
         WALRUS_RETURN_IF_ERROR(write_whole_file(directory + name, text));
     return {};

@@ -12,7 +12,6 @@
 #include "harness/resilience/explore/crash_report.h"
 #include "harness/runner/child_process.h"
 #include "harness/runner/workspace.h"
-#include "harness/scenario/resilience_secrets.h"
 #include "harness/scenario/saved_scenario.h"
 
 namespace walrus::harness {
@@ -61,7 +60,7 @@ private:
 };
 
 Result<CrashSearchResult> run_crash_job(const CrashStage& stage, const Job& job,
-                                        const std::string& log) {
+                                        const std::string& log, const SecretValues& secrets) {
     constexpr std::uint64_t kSilenceMs = 1'800'000;
     auto child = ChildProcess::start(stage.options.executable, log);
     if (!child) return std::move(child).error();
@@ -83,13 +82,11 @@ Result<CrashSearchResult> run_crash_job(const CrashStage& stage, const Job& job,
             if (result) return std::move(*result);
             return Error{Errc::kIo,
                          "cannot check crash points: " +
-                             mask_secrets_in_message(
-                                 nlohmann::json::parse(*line).value("error", ""), stage.system)};
+                             secrets.mask(nlohmann::json::parse(*line).value("error", ""))};
         }
         result = nlohmann::json::parse(line->substr(1)).get<CrashSearchResult>();
         for (CrashFinding& finding : result->findings) {
-            for (std::string* text : {&finding.error, &finding.log})
-                *text = mask_secrets_in_message(*text, stage.system);
+            for (std::string* text : {&finding.error, &finding.log}) *text = secrets.mask(*text);
         }
         is_final = line->starts_with(kCrashResultMark);
         if (line->starts_with(kProgressMark)) progress.show(*result);
@@ -107,16 +104,17 @@ void note_short_recording(const ExploreOptions& limits, CrashSearchResult& resul
 }
 
 // Completes the directory of each finding, so that it can be replayed on another host.
-Status save_finding_files(const CrashStage& stage, const CrashSearchResult& result) {
-    auto scenario = parse_resilience(stage.scenario_text, stage.scenario.path);
-    if (!scenario) return std::move(scenario).error();
-    const ProofTask task{std::move(*scenario), stage.scenario_text, {}};
+Status save_finding_files(const ProofTask& task, const CrashSearchResult& result,
+                          const SecretValues& secrets) {
     for (const CrashFinding& finding : result.findings) {
         WALRUS_RETURN_IF_ERROR(save_scenario(task, finding.directory + "/scenario.toml",
                                              "The system of this finding. To start it on the saved "
                                              "state: walrus-harness replay FINDING"));
         WALRUS_RETURN_IF_ERROR(
             write_whole_file(finding.directory + "/symptom.txt", finding.symptom + "\n"));
+        const std::string log = finding.directory + "/system.log";
+        WALRUS_RETURN_IF_ERROR(
+            write_whole_file(log, secrets.mask(read_whole_file(log).value_or(""))));
     }
     return {};
 }
@@ -140,6 +138,10 @@ Result<CrashSearchResult> CrashStage::run(bool leaves_time) const {
     if (limits.replay.empty() && std::filesystem::exists(output + "/finding-1", ignored))
         return Error{Errc::kAlreadyExists,
                      fmt::format("{} already contains findings; choose another --out", output)};
+    auto parsed = parse_resilience(scenario_text, scenario.path);
+    if (!parsed) return std::move(parsed).error();
+    const ProofTask task{std::move(*parsed), scenario_text, {}};
+    const SecretValues secrets = secrets_of(task);
     const auto workspace = Workspace::create(output, options.data_directory,
                                              fmt::format("{:x}", SystemRandom().below(1U << 24)));
     if (!workspace) return workspace.error();
@@ -171,12 +173,13 @@ Result<CrashSearchResult> CrashStage::run(bool leaves_time) const {
     if (!terminal.is_quiet && limits.replay.empty())
         fmt::print(stderr, "Recording {} appends to {} ({}).\n", format_count(limits.records),
                    system.name, setting);
-    auto result = run_crash_job(*this, job, workspace->log_path("crash-points.log"));
+    auto result = run_crash_job(*this, job, workspace->log_path("crash-points.log"), secrets);
     std::filesystem::remove(*directory, ignored);
     workspace->close();
+    WALRUS_RETURN_IF_ERROR(secrets.mask_files(output + "/logs"));
     if (!result || !limits.replay.empty()) return result;
     note_short_recording(limits, *result);
-    WALRUS_RETURN_IF_ERROR(save_finding_files(*this, *result));
+    WALRUS_RETURN_IF_ERROR(save_finding_files(task, *result, secrets));
     WALRUS_RETURN_IF_ERROR(
         write_whole_file(output + "/crash-points.json", nlohmann::json(*result).dump(1) + "\n"));
     WALRUS_RETURN_IF_ERROR(write_whole_file(output + "/crash-points.html",

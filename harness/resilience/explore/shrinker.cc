@@ -132,7 +132,8 @@ Status Shrinker::save() const {
     if (!limits_.refresh_files)
         return write_whole_file(
             failure_path(),
-            fmt::format("# {}\n{}", comment_, mask_scenario_text(failure_->task.text)));
+            fmt::format("# {}\n{}", comment_,
+                        mask_scenario_text(failure_->task.text, secrets_of(failure_->task))));
     // The files of a bundle are only a temporary copy, which the last run may have changed.
     WALRUS_RETURN_IF_ERROR(limits_.refresh_files());
     return save_scenario(failure_->task, failure_path(), comment_);

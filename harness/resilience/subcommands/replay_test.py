@@ -64,14 +64,18 @@ class StoreCase(unittest.TestCase):
         (self.home / "s.toml").write_text(text)
         self.harness(code, "run", "home/s.toml", "--out", "bundle", *options)
 
+    def assert_private(self, name):
+        self.assertEqual((self.work / name).stat().st_mode & 0o007, 0)
+        for file in (self.work / name).rglob("*"):
+            self.assertNotRegex(file.read_bytes() if file.is_file() else b"", rb"hunter\d", file)
+
 
 class Replay(StoreCase):
     def test_a_failure_recurs_from_the_bundle_alone(self):
         self.record(20, SCENARIO + steps(PROMOTE, 'kind = "pause"'), "--seed", "77",
                     "--set", "fault.1.kind=kill", "--set", "system.0.settings.env.TOKEN=hunter2")
         shutil.rmtree(self.home)
-        for file in (self.work / "bundle").rglob("*"):
-            self.assertFalse(file.is_file() and b"hunter2" in file.read_bytes(), file)
+        self.assert_private("bundle")
         secret = "system.0.settings.env.TOKEN="
         self.assertIn(secret, self.harness(2, "replay", "bundle"))
         result = json.loads(self.harness(20, "-o", "json", "replay", "bundle", "--out", "again",
@@ -85,6 +89,21 @@ class Replay(StoreCase):
         self.assertIn("absent-program", self.harness(
             12, "replay", "bundle", "--set", secret + "x",
             "--set", "system.0.settings.library=absent-program"))
+
+    def test_a_secret_is_masked_everywhere_and_is_asked_for_once(self):
+        (self.home / "pw.txt").write_text("hunter1\n")
+        (self.home / "note.txt").write_text("use hunter2\n")
+        (self.home / "promote.sh").write_text("cat pw.txt note.txt; touch promoted-flag\n")
+        (self.home / "store.py").write_text(STORE.replace(
+            "file = ", 'print(sys.argv, "hunter" + "1", file=sys.stderr)\nfile = '))
+        (self.home / "store.toml").write_text(DRIVER.replace("{data}", "{data} --password hunter2"))
+        self.record(20, SCENARIO + steps(PROMOTE, KILL), "--set", "fault.0.heal=echo hunter2")
+        self.assert_private("bundle")
+        self.harness(0, "verify", "bundle")
+        shutil.rmtree(self.home)
+        error = self.harness(2, "replay", "bundle")
+        for part in ("pw.txt", "note.txt", "--password [hidden]", "fault.0.heal='echo [hidden]'"):
+            self.assertIn(part, error)
 
     def test_a_violation_that_does_not_recur_is_inconclusive(self):
         self.record(20, SCENARIO + steps(PROMOTE, KILL))
@@ -129,6 +148,19 @@ class Shrink(StoreCase):
         self.assertIn('inject = "sh promote.sh"', (self.work / failure["scenario"]).read_text())
         self.assertFalse((self.work / "small/files/promoted-flag").exists())
         self.harness(20, "run", failure["scenario"])
+
+    def test_the_result_runs_with_a_secret_file_that_the_user_supplied(self):
+        (self.home / "netrc").write_text("machine h login bob password hunter2\n")
+        (self.home / "promote.sh").write_text('cat netrc && touch "$1/promoted-flag"\n')
+        (self.home / "store.py").write_text(STORE.replace("Path(__file__)", "log"))
+        self.record(20, SCENARIO + steps(PROMOTE.replace(".sh", ".sh {data}") + '\ntarget = "n1"',
+                                         KILL))
+        shutil.move(self.home / "netrc", self.work / "bundle/files")
+        shutil.rmtree(self.home)
+        self.harness(20, "shrink", "bundle", "--out", "small", "--for", "1ms")
+        self.assert_private("small")
+        self.harness(20, "run", "small/failure.toml")
+        self.harness(20, "replay", "small")
 
     def test_a_failure_that_does_not_recur_is_inconclusive(self):
         self.record(20, SCENARIO + steps(PROMOTE, KILL))

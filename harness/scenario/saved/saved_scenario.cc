@@ -106,10 +106,38 @@ Result<toml::table> resolved_table(const ProofTask& task, ScenarioFiles* files) 
     return root;
 }
 
-// Adds the --set key of each masked value below `node`, whose own key is `key`.
+// Returns the benchmark with paths that are relative to the base of `files`.
+Scenario portable_benchmark(Scenario portable, ScenarioFiles& files) {
+    std::vector<Settings> row_settings;
+    for (Row& row : portable.rows) {
+        std::string& payload = row.workload.stream.payload_file;
+        if (!payload.empty()) payload = files.add_file(payload);
+        row.settings = with_absolute_paths(row.settings);
+        row_settings.push_back(row.settings);
+    }
+    for (SystemSpec& system : portable.systems)
+        system.settings = files.add_settings(system.settings, row_settings);
+    return portable;
+}
+
+Scenario masked_benchmark(Scenario scenario, const SecretValues& secrets) {
+    const auto mask = [&](Settings& settings) {
+        for (auto& [name, value] : settings) value = secrets.mask_setting(name, value);
+    };
+    for (SystemSpec& system : scenario.systems) mask(system.settings);
+    for (Row& row : scenario.rows) mask(row.settings);
+    scenario.title = secrets.mask(scenario.title);
+    return scenario;
+}
+
+// Adds the --set option for each masked value below `node`, whose own key is `key`.
 void find_masked_keys(const toml::node& node, const std::string& key,
                       std::vector<std::string>& keys) {
-    if (node.value_or(std::string()).find(kMaskedSecret) != std::string::npos) keys.push_back(key);
+    if (const std::string value = node.value_or(std::string());
+        value.find(kMaskedSecret) != std::string::npos) {
+        keys.push_back(fmt::format("--set {}={}", quoted_for_shell(key),
+                                   value == kMaskedSecret ? "VALUE" : quoted_for_shell(value)));
+    }
     if (const toml::table* table = node.as_table()) {
         for (const auto& [name, child] : *table)
             find_masked_keys(child, fmt::format("{}.{}", key, name.str()), keys);
@@ -124,14 +152,12 @@ void find_masked_keys(const Settings& settings, const std::string& key,
     find_masked_keys(settings_table(settings), key + ".settings", keys);
 }
 
-Status require_secrets(const std::string& path, std::vector<std::string> keys) {
-    if (keys.empty()) return {};
-    for (std::string& key : keys) key = fmt::format("--set {}=VALUE", quoted_for_shell(key));
-    return Error{
-        Errc::kInvalidArgument,
-        fmt::format("cannot run {}: its secrets were masked as {} when it was saved; supply "
-                    "the whole value of each with these options:\n  {}",
-                    path, kMaskedSecret, fmt::join(keys, "\n  "))};
+Status require_secrets(const std::string& path, const std::vector<std::string>& options) {
+    if (options.empty()) return {};
+    return Error{Errc::kInvalidArgument,
+                 fmt::format("cannot run {}: its secrets were masked when it was saved; pass these "
+                             "options with the secrets in place of VALUE and {}:\n  {}",
+                             path, kMaskedSecret, fmt::join(options, "\n  "))};
 }
 
 // Applies "LIST.ELEMENT.settings.NAME=VALUE" to the systems or the rows.  Returns true if it fits.
@@ -183,6 +209,22 @@ Result<std::string> resolved_scenario_text(const ProofTask& task) {
     return document_text(*root);
 }
 
+SecretValues secrets_of(const ProofTask& task) {
+    ScenarioFiles files;
+    return resolved_table(task, &files) ? files.secrets() : SecretValues();
+}
+
+SecretValues secrets_of(const Scenario& scenario) {
+    ScenarioFiles files;
+    portable_benchmark(scenario, files);
+    return files.secrets();
+}
+
+Scenario without_secrets(Scenario scenario) {
+    const SecretValues secrets = secrets_of(scenario);
+    return masked_benchmark(std::move(scenario), secrets);
+}
+
 Status save_scenario(const ProofTask& task, const std::string& path, const std::string& comment) {
     ScenarioFiles files(std::filesystem::path(path).parent_path());
     auto root = resolved_table(task, &files);
@@ -198,25 +240,18 @@ Status save_scenario(const ProofTask& task, const std::string& path, const std::
                 "# It uses the original directory, because files.json lists files that were left "
                 "out.\n";
     }
-    return write_whole_file(path, header + mask_scenario_text(document_text(*root)));
+    return write_whole_file(path,
+                            header + mask_scenario_text(document_text(*root), files.secrets()));
 }
 
 Status save_benchmark_files(const Scenario& scenario, const std::string& bundle) {
     ScenarioFiles files(bundle);
-    Scenario portable = scenario;
-    std::vector<Settings> row_settings;
-    for (Row& row : portable.rows) {
-        std::string& payload = row.workload.stream.payload_file;
-        if (!payload.empty()) payload = files.add_file(payload);
-        row.settings = with_absolute_paths(row.settings);
-        row_settings.push_back(row.settings);
-    }
-    for (SystemSpec& system : portable.systems)
-        system.settings = files.add_settings(system.settings, row_settings);
+    const Scenario portable = portable_benchmark(scenario, files);
     if (const auto record = files.copy(); !record) return record.error();
     if (portable.systems == scenario.systems && portable.rows == scenario.rows) return {};
-    return write_whole_file(bundle + kPortableBenchmark,
-                            nlohmann::json(without_secrets(portable)).dump(2) + "\n");
+    return write_whole_file(
+        bundle + kPortableBenchmark,
+        nlohmann::json(masked_benchmark(portable, files.secrets())).dump(2) + "\n");
 }
 
 Result<std::vector<Override>> recorded_overrides(const std::string& bundle) {
@@ -289,7 +324,7 @@ Status check_secrets_supplied(const ProofTask& task) {
             find_masked_keys((*systems)[i], fmt::format("system.{}", i), keys);
     }
     if (const toml::node* faults = root->get("fault")) find_masked_keys(*faults, "fault", keys);
-    return require_secrets(task.scenario.path, std::move(keys));
+    return require_secrets(task.scenario.path, keys);
 }
 
 Status check_secrets_supplied(const Scenario& scenario) {
@@ -298,7 +333,7 @@ Status check_secrets_supplied(const Scenario& scenario) {
         find_masked_keys(scenario.systems[i].settings, fmt::format("system.{}", i), keys);
     for (std::size_t i = 0; i < scenario.rows.size(); ++i)
         find_masked_keys(scenario.rows[i].settings, fmt::format("row.{}", i), keys);
-    return require_secrets(scenario.path, std::move(keys));
+    return require_secrets(scenario.path, keys);
 }
 
 }  // namespace walrus::harness

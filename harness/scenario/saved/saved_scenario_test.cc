@@ -84,10 +84,31 @@ TEST_F(SavedScenarioTest, SecretsStayOutAndTheErrorSaysHowToSupplyThem) {
     EXPECT_EQ(supplied->scenario.systems[0].settings.at("client.sasl.password"), "x");
 }
 
+TEST_F(SavedScenarioTest, ModulesInSubdirectoriesAreCopied) {
+    write("store/driver.toml", "kind = 'driver'\nlibrary = 'node {driver_dir}/main.js'");
+    write("store/main.js", "require('./log'); require(path.join(__dirname, 'more', 'disk'));");
+    write("tests/run.sh", ". \"$HERE/sh/common\"\npython3 -m tools.check\n");
+    write("tests/sh/common", "source sh/deep.sh\n");
+    write("tests/tools/check.py", "from lib.util import lines\nfrom ns import inner\n");
+    std::vector<std::string> needed = {"store/log/index.js", "store/more/disk.js",
+                                       "tests/sh/deep.sh", "tests/lib/util.py",
+                                       "tests/ns/inner.py"};
+    for (const std::string& name : needed) write(name, "");
+    write("tests/lib/unused.py", "");
+    needed.insert(needed.end(),
+                  {"store/main.js", "tests/run.sh", "tests/sh/common", "tests/tools/check.py"});
+    save("sh run.sh");
+    EXPECT_THAT(copies(), ::testing::UnorderedElementsAreArray(needed));
+}
+
 TEST(SecretFiles, AScriptIsSecretOnlyIfItHasTheValueItself) {
+    const auto may_hold_secret = [](const std::string& name, std::string_view content) {
+        SecretValues secrets;
+        return collect_file_secrets(name, content, secrets);
+    };
     EXPECT_TRUE(may_hold_secret("a.sh", "PGPASSWORD=hunter2 psql"));
     EXPECT_TRUE(may_hold_secret("a.json", "{\"user\": \"u\", \"password\": \"hunter2\"}"));
-    EXPECT_TRUE(may_hold_secret("a.pem", "-----BEGIN EC PRIVATE KEY-----"));
+    EXPECT_TRUE(may_hold_secret("a.pem", "-----BEGIN EC PRIVATE KEY-----\nMHcC\n-----END"));
     EXPECT_TRUE(may_hold_secret("admin-token.txt", "abc"));
     EXPECT_FALSE(may_hold_secret("a.sh", "PGPASSWORD=\"$1\" psql"));
     EXPECT_FALSE(

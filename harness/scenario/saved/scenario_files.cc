@@ -1,10 +1,8 @@
 #include "harness/scenario/scenario_files.h"
 
 #include <fmt/format.h>
-#include <fnmatch.h>
 
 #include <algorithm>
-#include <cctype>
 #include <nlohmann/json.hpp>
 #include <utility>
 
@@ -14,6 +12,7 @@
 #include "harness/driver/settings.h"
 #include "harness/driver/shell_word.h"
 #include "harness/driver/shipped_files.h"
+#include "harness/scenario/script_references.h"
 #include "harness/scenario/secret_files.h"
 
 namespace walrus::harness {
@@ -33,31 +32,35 @@ bool is_within(const fs::path& path, const fs::path& directory) {
     return std::ranges::mismatch(directory, path).in1 == directory.end();
 }
 
-bool is_script(const fs::path& path, std::string_view content) {
-    const fs::path ending = path.extension();
-    return content.starts_with("#!") || ending == ".py" || ending == ".sh" || ending == ".js" ||
-           ending == ".rb";
+// Returns the content of a regular file that is small enough to be copied, or else "".
+std::string small_file_content(const fs::path& path) {
+    std::error_code error;
+    if (!fs::is_regular_file(path, error) || fs::file_size(path, error) > kMaxCopiedFileBytes)
+        return "";
+    return read_whole_file(path).value_or("");
+}
+
+// Returns true for a name such as admin_token_file or --password-file.
+bool names_secret_file(std::string_view name) {
+    constexpr std::size_t kEndingBytes = 5;
+    return (name.ends_with("_file") || name.ends_with("-file") || name.ends_with("_FILE")) &&
+           is_secret(name.substr(0, name.size() - kEndingBytes));
+}
+
+// Returns `directory`, or the directory that it is a temporary copy of.
+fs::path lasting_directory(const fs::path& directory) {
+    for (fs::path above = directory; above.has_filename(); above = above.parent_path()) {
+        if (!above.filename().string().starts_with(kReplayedFilesPrefix)) continue;
+        if (const auto record = read_files_record(above).value_or(std::nullopt))
+            return real_directory(record->original /
+                                  directory.lexically_relative(above / record->copy));
+    }
+    return directory;
 }
 
 bool is_command_setting(const std::string& name) {
     return name == "start" || name.starts_with("start_of.") || name == "client" ||
            name == "library" || name == "ready.command" || name == "version";
-}
-
-// Returns the runs of characters that file names usually consist of.
-std::set<std::string> path_like_words(std::string_view text) {
-    std::set<std::string> words;
-    std::string word;
-    for (const char c : std::string(text) + ' ') {
-        const auto code = static_cast<unsigned char>(c);
-        if (std::isalnum(code) != 0 || code >= 0x80 ||
-            std::string_view("/._-+*").find(c) != text.npos) {
-            word += c;
-        } else if (!word.empty()) {
-            words.insert(std::exchange(word, ""));
-        }
-    }
-    return words;
 }
 
 // Replaces {driver_dir} with a dot, and the placeholders that differ between nodes with a star.
@@ -70,20 +73,6 @@ std::string with_wildcards(std::string_view text) {
     return expand_placeholders(text, lookup).value_or("");
 }
 
-// Returns the path itself, or the files that it matches if its last part has a star.
-std::vector<fs::path> matching_paths(const fs::path& path) {
-    const std::string pattern = path.filename();
-    if (pattern.find('*') == std::string::npos) return {path};
-    std::vector<fs::path> found;
-    if (pattern.starts_with('*')) return found;
-    std::error_code error;
-    for (const auto& entry : fs::directory_iterator(path.parent_path(), error)) {
-        if (::fnmatch(pattern.c_str(), entry.path().filename().c_str(), 0) == 0)
-            found.push_back(entry.path());
-    }
-    return found;
-}
-
 // Replaces the absolute path of each script or program in `directory` with `prefix` and its name.
 std::string with_relative_scripts(std::string command, const fs::path& directory,
                                   std::string_view prefix) {
@@ -94,7 +83,8 @@ std::string with_relative_scripts(std::string command, const fs::path& directory
             fs::file_size(path, error) > kMaxCopiedFileBytes)
             continue;
         const std::size_t position = command.find(word);
-        if (position != std::string::npos && (is_program(word) || is_script(path, "")))
+        if (position != std::string::npos &&
+            (is_program(word) || script_language(path, "") != ScriptLanguage::kNone))
             command.replace(position, word.size(),
                             fmt::format("{}/{}", prefix, path.filename().string()));
     }
@@ -128,6 +118,12 @@ Result<std::optional<FilesRecord>> read_files_record(const std::string& bundle) 
     }
 }
 
+Status write_files_record(const std::string& bundle, const FilesRecord& record) {
+    const std::string text =
+        nlohmann::json(record).dump(1, ' ', false, nlohmann::json::error_handler_t::replace);
+    return write_whole_file(bundle + "/files.json", text + "\n");
+}
+
 fs::path real_directory(const fs::path& directory) {
     std::error_code error;
     const fs::path real = fs::weakly_canonical(fs::absolute(directory / ".", error), error);
@@ -156,13 +152,24 @@ std::string ScenarioFiles::add_fault_command(std::string command, const std::str
     const Path real = real_directory(directory);
     use_directory(real);
     command = with_relative_scripts(std::move(command), real, ".");
-    add_named(mask_secret_argument(command), real);
+    secrets_.add_text(command);
+    add_setting_files("", command, real);
     return command;
 }
 
 Settings ScenarioFiles::add_settings(Settings settings, std::vector<Settings> changes) {
     settings = with_absolute_paths(std::move(settings));
     const auto given = settings.extract("driver_dir");
+    const auto collect_secrets = [&](const Settings& each) {
+        secrets_.add_settings(each);
+        for (const auto& [name, value] : each) {
+            if (name.ends_with("_file"))
+                collect_file_secrets(value, small_file_content(value), secrets_,
+                                     names_secret_file(name));
+        }
+    };
+    collect_secrets(settings);
+    std::ranges::for_each(changes, collect_secrets);
     if (!given) return settings;
     const Path directory = given.mapped();
     for (auto& [name, value] : settings) {
@@ -173,9 +180,13 @@ Settings ScenarioFiles::add_settings(Settings settings, std::vector<Settings> ch
     if (std::ranges::none_of(changes, uses_driver_directory)) return settings;
     settings["driver_dir"] = use_directory(directory);
     for (const Settings& each : changes) {
-        // A file that a secret setting names, such as env.TOKEN, is as secret as the setting.
-        for (const auto& [name, value] : mask_secrets(each))
-            if (value.find(kDriverDirectory) != std::string::npos) add_named(value, directory);
+        for (const auto& [name, value] : each) {
+            if (value.find(kDriverDirectory) != std::string::npos)
+                add_setting_files(name, value, directory);
+            // The module can be in the directory that env.PYTHONPATH names.
+            if (is_command_setting(name))
+                add_references(find_main_modules(value, directory), directory);
+        }
     }
     return settings;
 }
@@ -193,6 +204,27 @@ std::string ScenarioFiles::use_directory(const Path& directory) {
     return directory.lexically_relative(base_);
 }
 
+void ScenarioFiles::add_setting_files(const std::string& name, const std::string& value,
+                                      const Path& directory) {
+    const std::string expanded = with_wildcards(value);
+    std::vector<FoundSecret> found = find_secrets(expanded, SecretSyntax::kData);
+    if (is_secret(name) || names_secret_file(name)) found.push_back({name, expanded});
+    // An option such as --password-file takes no secret, but it names one.
+    const auto words = split_command(expanded).value_or(std::vector<std::string>());
+    for (std::size_t i = 1; i < words.size(); ++i) {
+        if (words[i - 1].starts_with('-') && names_secret_file(words[i - 1]))
+            found.push_back({words[i - 1], words[i]});
+    }
+    for (const FoundSecret& each : found) {
+        const Path path = (directory / each.value).lexically_normal();
+        const std::string content = small_file_content(path);
+        if (content.empty()) continue;
+        collect_file_secrets(path, content, secrets_, true);
+        if (!each.value.starts_with('/')) left_out_[path] = kSecretFileReason;
+    }
+    add_named(value, directory);
+}
+
 void ScenarioFiles::add_named(std::string_view text, const Path& directory) {
     const std::string expanded = with_wildcards(text);
     std::set<std::string> words = path_like_words(expanded);
@@ -200,36 +232,29 @@ void ScenarioFiles::add_named(std::string_view text, const Path& directory) {
     for (std::string& word : split_command(expanded).value_or(std::vector<std::string>()))
         words.insert(std::move(word));
     for (const std::string& word : words) {
-        if (word.empty() || word.starts_with('/')) continue;
+        if (word.empty() || word.starts_with('/') ||
+            Path(word).filename().string().starts_with('*'))
+            continue;
         for (const Path& path : matching_paths((directory / word).lexically_normal())) {
             std::error_code error;
-            if (word.find('/') != word.npos && fs::is_directory(path, error)) add_tree(path);
+            if (word.find('/') != word.npos && fs::is_directory(path, error))
+                add_tree(path, directory);
             add_regular(path, directory);
         }
-        add_regular((directory / (word + ".py")).lexically_normal(), directory);  // python3 -m
+        add_regular((directory / (word + ".py")).lexically_normal(),
+                    directory);  // uvicorn app:main
     }
+    add_references(find_main_modules(expanded, directory), directory);
 }
 
-void ScenarioFiles::add_named_by_script(const Path& script, std::string_view content,
-                                        const Path& directory) {
-    const Path beside = script.parent_path();
-    const std::string ending = script.extension();
-    if (ending == ".js") add_tree(beside / "node_modules");
-    for (std::string word : path_like_words(content)) {
-        word.erase(0, word.find_first_not_of('/'));  // As in "$(dirname "$0")/common.sh".
-        if (word.empty()) continue;
-        for (const Path& place : {directory, beside})
-            add_regular((place / word).lexically_normal(), directory);
-        if (ending == ".js") add_regular((beside / (word + ending)).lexically_normal(), directory);
-        const std::string module = word.substr(0, word.find_first_of("./"));
-        if (ending != ".py" || module.empty()) continue;
-        add_regular(beside / (module + ending), directory);
-        if (std::error_code error; fs::exists(beside / module / "__init__.py", error))
-            add_tree(beside / module);
-    }
+void ScenarioFiles::add_references(const ScriptReferences& references, const Path& directory) {
+    for (const Path& file : references.files) add_regular(file, directory, references.search_path);
+    for (const Path& package : references.packages)
+        add_tree(package, directory, references.search_path);
 }
 
-void ScenarioFiles::add_regular(const Path& path, const Path& directory) {
+void ScenarioFiles::add_regular(const Path& path, const Path& directory,
+                                const std::set<Path>& search_path) {
     std::error_code error;
     if (!fs::is_regular_file(path, error) || files_.contains(path) || left_out_.contains(path) ||
         is_within(path, bundle_ / "files"))
@@ -245,13 +270,18 @@ void ScenarioFiles::add_regular(const Path& path, const Path& directory) {
         return leave_out("it is part of an installed program");
     const auto content = read_whole_file(path);
     if (!content) return leave_out("it could not be read");
-    if (may_hold_secret(path.filename(), *content)) return leave_out("it may hold a secret");
-    files_.insert(path);
-    total_bytes_ += size;
-    if (is_script(path, *content)) add_named_by_script(path, *content, directory);
+    if (collect_file_secrets(path, *content, secrets_)) {
+        leave_out(kSecretFileReason);
+    } else {
+        files_.insert(path);
+        total_bytes_ += size;
+    }
+    // A script that is left out needs its modules too, once the user has supplied it.
+    add_references(find_script_references(path, *content, directory, search_path), directory);
 }
 
-void ScenarioFiles::add_tree(const Path& path) {
+void ScenarioFiles::add_tree(const Path& path, const Path& directory,
+                             const std::set<Path>& search_path) {
     const Path tree = path.has_filename() ? path : path.parent_path();
     std::error_code error;
     // "./" and "../" only lead to other files.
@@ -261,6 +291,7 @@ void ScenarioFiles::add_tree(const Path& path) {
     std::vector<Path> entries;
     for (fs::recursive_directory_iterator it(tree, error), end; !error && it != end;
          it.increment(error)) {
+        if (it->path().parent_path().filename() == "__pycache__") continue;
         entries.push_back(it->path());
         if (entries.size() <= kMaxCopiedTreeEntries) continue;
         left_out_[tree] =
@@ -268,7 +299,7 @@ void ScenarioFiles::add_tree(const Path& path) {
         return;
     }
     directories_.insert(tree);
-    for (const Path& entry : entries) add_regular(entry, tree);
+    for (const Path& entry : entries) add_regular(entry, directory, search_path);
 }
 
 Result<std::optional<FilesRecord>> ScenarioFiles::copy() const {
@@ -284,19 +315,21 @@ Result<std::optional<FilesRecord>> ScenarioFiles::copy() const {
     };
     for (const Path& directory : directories)
         WALRUS_RETURN_IF_ERROR(make_directories(bundle_ / in_bundle(directory)));
+    std::map<Path, std::string> left_out = left_out_;
     for (const Path& file : files_) {
+        if (!secrets_.empty() && secrets_.occur_in(small_file_content(file)))
+            left_out[file] = kSecretFileReason;
         const Path target = bundle_ / in_bundle(file);
         std::error_code error;
         fs::remove(target, error);
+        if (left_out.contains(file)) continue;
         fs::copy_file(file, target, error);
         if (error) return os_error("copy", file.string(), error.value());
     }
-    FilesRecord record{.original = base_, .copy = in_bundle(base_)};
-    for (const auto& [path, reason] : left_out_)
+    FilesRecord record{.original = lasting_directory(base_), .copy = in_bundle(base_)};
+    for (const auto& [path, reason] : left_out)
         record.left_out[path.lexically_relative(base_)] = reason;
-    const std::string text =
-        nlohmann::json(record).dump(1, ' ', false, nlohmann::json::error_handler_t::replace);
-    WALRUS_RETURN_IF_ERROR(write_whole_file(bundle_ / "files.json", text + "\n"));
+    WALRUS_RETURN_IF_ERROR(write_files_record(bundle_, record));
     return std::optional(record);
 }
 

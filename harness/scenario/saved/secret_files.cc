@@ -3,55 +3,56 @@
 #include <algorithm>
 #include <array>
 #include <filesystem>
+#include <sstream>
 
-#include "harness/driver/secrets.h"
+#include "harness/scenario/script_references.h"
 
 namespace walrus::harness {
 namespace {
 
-// Returns true for the start of a constant, as opposed to a variable, a call or a type.
-bool starts_with_literal(std::string_view value) {
-    value.remove_prefix(std::min(value.size(), value.find_first_not_of(" \t")));
-    if (value.starts_with('"') || value.starts_with('\''))
-        return value.size() > 1 && value[1] != value[0] && value[1] != '$' && value[1] != '{';
-    const std::string_view word = value.substr(0, value.find_first_of(" \t\r,;"));
-    return !word.empty() && word.find_first_of("$()[]{}`") == word.npos && !word.starts_with('=') &&
-           !is_secret(word) && word != "None" && word != "null";
+constexpr std::size_t kMaxPasswordFileBytes = 4'096;
+
+SecretSyntax syntax_of_file(const std::filesystem::path& path, std::string_view content) {
+    constexpr auto kSourceEndings = std::to_array<std::string_view>(
+        {".c", ".cc", ".cpp", ".h", ".go", ".java", ".rs", ".lua", ".pl"});
+    const ScriptLanguage language = script_language(path, content);
+    if (language == ScriptLanguage::kShell) return SecretSyntax::kShell;
+    return language != ScriptLanguage::kNone ||
+                   std::ranges::count(kSourceEndings, path.extension().string()) > 0
+               ? SecretSyntax::kCode
+               : SecretSyntax::kData;
 }
 
-bool assigns_secret(std::string_view line) {
-    for (std::size_t sign = line.find_first_of("=:"); sign != line.npos;
-         sign = line.find_first_of("=:")) {
-        std::string_view name = line.substr(0, sign);
-        name = name.substr(0, name.find_last_not_of(" \t\"'") + 1);
-        name.remove_prefix(name.find_last_of(" \t\"',({") + 1);
-        line.remove_prefix(sign + 1);
-        if (is_secret(name) && starts_with_literal(line)) return true;
+// Adds each line that is one word, as in a password file, and the last field of one like .pgpass.
+void add_bare_secrets(std::string_view content, SecretValues& secrets) {
+    std::istringstream lines(std::string(content.substr(0, kMaxPasswordFileBytes)));
+    const bool is_one_line = content.find('\n') >= content.size() - 1;
+    for (std::string line; std::getline(lines, line);) {
+        if (line.ends_with('\r')) line.pop_back();
+        if (!is_one_line && (line.find_first_of(" \t[=") < line.find_last_not_of('='))) continue;
+        secrets.add(line);
+        secrets.add(line.substr(line.rfind(':') + 1));
     }
-    return false;
 }
 
 }  // namespace
 
-bool may_hold_secret(const std::string& file_name, std::string_view content) {
-    constexpr auto kSecretEndings =
-        std::to_array<std::string_view>({".key", ".p12", ".pfx", ".jks", ".keystore", ".keytab",
-                                         ".env", ".netrc", ".pgpass", "passwd", "credentials"});
-    const std::filesystem::path path(file_name);
-    if (std::ranges::any_of(kSecretEndings,
-                            [&](auto ending) { return file_name.ends_with(ending); }))
-        return true;
-    const bool is_script = content.starts_with("#!") || path.extension() == ".py";
-    if (!is_script && (is_secret(file_name) || is_secret(path.stem().string()))) return true;
-    // The messages and symbols of a compiled program would look like assignments.
-    if (content.starts_with("\177ELF")) return false;
-    if (content.find("PRIVATE KEY-----") != content.npos) return true;
-    while (!content.empty()) {
-        const std::string_view line = content.substr(0, content.find('\n'));
-        if (assigns_secret(line)) return true;
-        content.remove_prefix(std::min(content.size(), line.size() + 1));
-    }
-    return false;
+bool collect_file_secrets(const std::string& path, std::string_view content, SecretValues& secrets,
+                          bool is_named_secret) {
+    constexpr auto kSecretEndings = std::to_array<std::string_view>(
+        {".key", ".p12", ".pfx", ".jks", ".keystore", ".keytab", ".env", "netrc"});
+    const std::filesystem::path file(path);
+    const SecretSyntax syntax = syntax_of_file(file, content);
+    const bool has_secret_name =
+        is_named_secret ||
+        std::ranges::any_of(kSecretEndings, [&](auto ending) { return path.ends_with(ending); }) ||
+        (syntax == SecretSyntax::kData &&
+         (is_secret(file.filename().string()) || is_secret(file.stem().string())));
+    // The messages of a compiled program and the examples of a library would look like secrets.
+    if (content.starts_with("\177ELF") || is_in_node_modules(file)) return has_secret_name;
+    if (secrets.add_text(content, syntax)) return true;
+    if (has_secret_name && content.find('\0') == content.npos) add_bare_secrets(content, secrets);
+    return has_secret_name;
 }
 
 }  // namespace walrus::harness
