@@ -87,7 +87,7 @@ Status Shrinker::shrink(Trial failure) {
 
 std::optional<bool> Shrinker::still_fails(const std::string& text, int attempts) {
     if (text == failure_->task.text) return true;
-    // A step that another step refers to cannot be removed alone.
+    // The rest of the scenario can require a removed part.
     if (!runner_.parse(text)) return false;
     Evidence& evidence = evidence_[text];
     while (evidence.without_failure < attempts) {
@@ -132,7 +132,8 @@ Status Shrinker::save() const {
     if (!limits_.refresh_files)
         return write_whole_file(
             failure_path(),
-            fmt::format("# {}\n{}", comment_, mask_scenario_text(failure_->task.text)));
+            fmt::format("# {}\n{}", comment_,
+                        mask_scenario_text(failure_->task.text, secrets_of(failure_->task))));
     // The files of a bundle are only a temporary copy, which the last run may have changed.
     WALRUS_RETURN_IF_ERROR(limits_.refresh_files());
     return save_scenario(failure_->task, failure_path(), comment_);
