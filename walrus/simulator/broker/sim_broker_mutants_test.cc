@@ -120,17 +120,17 @@ struct PastFault {
 };
 
 constexpr std::array<PastFault, 9> kPastFaults = {{
-    {Defect::kCreationDropsPartitions, "CreationDropsPartitions", "-lost", kTopicOperator, 170},
+    {Defect::kCreationDropsPartitions, "CreationDropsPartitions", "-lost", kTopicOperator, 234},
     {Defect::kRefusedCreationOverwrites, "RefusedCreationOverwrites", "topic-torn", kTopicOperator,
      10},
-    {Defect::kAlterLeftUnfinished, "AlterLeftUnfinished", "topic-torn", kTopicOperator, 839},
-    {Defect::kVoterLeavesUnchecked, "VoterLeavesUnchecked", "quorum-lost", kClusterOperator, 587},
+    {Defect::kAlterLeftUnfinished, "AlterLeftUnfinished", "topic-torn", kTopicOperator, 1418},
+    {Defect::kVoterLeavesUnchecked, "VoterLeavesUnchecked", "quorum-lost", kClusterOperator, 353},
     {Defect::kRemovalNeedsSpace, "RemovalNeedsSpace", "the space", kSpace, 26},
-    {Defect::kRepairIgnoresSpace, "RepairIgnoresSpace", "disk-filled", kSpace, 417},
+    {Defect::kRepairIgnoresSpace, "RepairIgnoresSpace", "disk-filled", kSpace, 671},
     {Defect::kTimeSearchUnconfirmed, "TimeSearchUnconfirmed", "lookup-missed", kFetches, 36},
     {Defect::kFetchExceedsMaxBytes, "FetchExceedsMaxBytes", "fetch-too-large", kFetches, 2},
     {Defect::kRecoveryForgetsExtents, "RecoveryForgetsExtents", "record-lost", kBucketOperator,
-     152},
+     185},
 }};
 
 class BrokerDefect : public ::testing::TestWithParam<PastFault> {
