@@ -90,7 +90,7 @@ class Looking(ClusterCase):
             self.assertEqual(segment["leader"], topic["leader"])
             self.assertEqual((segment["topic_id"], topic["topic_id"]), (1, 1))
         self.assertIn("brokers             3 live of 3", self.cli("cluster", "status"))
-        heads = {"nodes": "NODE", "topics": "TOPIC", "segments": "TOPIC"}
+        heads = {"nodes": "NODE", "partitions": "TOPIC", "segments": "TOPIC"}
         for verb, head in heads.items():
             lines = self.cli("cluster", verb).splitlines()
             self.assertEqual(lines[0].split()[0], head)
