@@ -310,7 +310,15 @@ ExitCode BundleCommands::Arguments::run_report(Output output) const {
         complain({Errc::kInvalidArgument, "report: only --format svg takes several bundles"});
         return ExitCode::kUsage;
     }
-    if (prover != nullptr && prover->is_bundle(bundle)) return prover->judge(bundle, "", output);
+    if (prover != nullptr && prover->is_bundle(bundle)) {
+        if ((format == "text" || format == "json") && !write && out.empty())
+            return prover->judge(bundle, "", format == "json" ? Output::kJson : output);
+        complain({Errc::kInvalidArgument,
+                  fmt::format("report: a fault run can only be printed as text or json, or drawn "
+                              "as svg; its page is {}/report.html",
+                              bundle)});
+        return ExitCode::kUsage;
+    }
     const auto result = read_bundle(bundle);
     if (!result) {
         complain(result.error());

@@ -117,6 +117,7 @@ TEST_F(ProofTest, AHistoryThatWasChangedDoesNotVerify) {
 
 TEST_F(ProofTest, ABundleWithOtherWordingVerifiesButNotWithOtherFigures) {
     ASSERT_EQ(run(scenario("drop")).exit_code, 20);
+    EXPECT_EQ(verb("report --format html").exit_code, 2) << "it must not print text instead";
     nlohmann::json reworded = result();
     reworded["runs"][0]["reasons"][0] = "old";
     ASSERT_TRUE(write_whole_file(bundle() + "/result.json", reworded.dump()));
