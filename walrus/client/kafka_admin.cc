@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <array>
 #include <map>
+#include <span>
 
+#include "walrus/base/clock.h"
 #include "walrus/client/kafka_admin_parts.h"
 
 namespace walrus::client {
@@ -20,6 +22,7 @@ using RdString =
 
 // An answer may come this much later than the server was asked to answer.
 constexpr int kAnswerGraceMs = 1000;
+constexpr int kRetryPauseMs = 50;
 
 std::vector<std::int32_t> ids(const std::int32_t* first, int count) {
     return {first, first + count};
@@ -56,6 +59,18 @@ RdPartitions partition_list(const TopicInfo& topic, std::int64_t offset) {
         rd_kafka_topic_partition_list_add(list.get(), topic.name.c_str(), partition.id)->offset =
             offset;
     return list;
+}
+
+bool leader_may_have_moved(rd_kafka_resp_err_t code) {
+    switch (code) {
+        case RD_KAFKA_RESP_ERR_NOT_LEADER_FOR_PARTITION:
+        case RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE:
+        case RD_KAFKA_RESP_ERR_REPLICA_NOT_AVAILABLE:
+        case RD_KAFKA_RESP_ERR_OFFSET_NOT_AVAILABLE:
+        case RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART:
+        case RD_KAFKA_RESP_ERR__TRANSPORT: return true;
+        default: return false;
+    }
 }
 
 }  // namespace
@@ -283,52 +298,57 @@ Status KafkaAdmin::change_topic_config(
 
 // --- offsets ---
 
-Result<std::vector<PartitionOffsets>> KafkaAdmin::offsets(const TopicInfo& topic) {
-    std::vector<PartitionOffsets> offsets;
-    for (const PartitionInfo& partition : topic.partitions) {
-        PartitionOffsets& of = offsets.emplace_back();
-        of.partition = partition.id;
-        const auto query = [&] {
-            return rd_kafka_query_watermark_offsets(parts_->handle.get(), topic.name.c_str(),
-                                                    partition.id, &of.start, &of.end,
-                                                    parts_->timeout_ms());
-        };
-        // librdkafka refreshes its metadata after a change of the leader, but does not try again.
-        constexpr int kRetryMs = 100;
-        auto code = query();
-        for (int waited_ms = 0;
-             code == RD_KAFKA_RESP_ERR_NOT_LEADER_FOR_PARTITION && waited_ms < parts_->timeout_ms();
-             waited_ms += kRetryMs) {
-            rd_kafka_poll(parts_->handle.get(), kRetryMs);
-            code = query();
+Result<KafkaAdmin::Offsets> KafkaAdmin::list_offsets(const TopicInfo& topic,
+                                                     std::int64_t timestamp) {
+    const auto now_ms = [] { return system_clock().monotonic_ns() / 1'000'000; };
+    const std::uint64_t deadline_ms = now_ms() + parts_->options.timeout_ms;
+    while (!topic.partitions.empty()) {
+        const RdPartitions list = partition_list(topic, timestamp);
+        auto code =
+            rd_kafka_offsets_for_times(parts_->handle.get(), list.get(), parts_->timeout_ms());
+        std::string what = "cannot read the offsets of topic " + topic.name;
+        Offsets found;
+        for (const auto& partition : std::span(list->elems, topic.partitions.size())) {
+            if (partition.err != RD_KAFKA_RESP_ERR_NO_ERROR) {
+                code = partition.err;
+                what += " partition " + std::to_string(partition.partition);
+                break;
+            }
+            found.emplace_back(partition.partition, partition.offset);
         }
-        if (code != RD_KAFKA_RESP_ERR_NO_ERROR)
-            return rd_error(code, "cannot read the offsets of topic " + topic.name + " partition " +
-                                      std::to_string(partition.id));
+        if (code == RD_KAFKA_RESP_ERR_NO_ERROR) {
+            std::ranges::sort(found);
+            return found;
+        }
+        if (!leader_may_have_moved(code) || now_ms() >= deadline_ms) return rd_error(code, what);
+        // The queue is empty, so this only pauses.
+        const RdEvent none(rd_kafka_queue_poll(parts_->queue.get(), kRetryPauseMs));
+        // By itself, librdkafka refreshes only the leaders of the topics that it reads or writes.
+        if (const auto refreshed = this->topic(topic.name); !refreshed) return refreshed.error();
     }
+    return Offsets();
+}
+
+Result<std::vector<PartitionOffsets>> KafkaAdmin::offsets(const TopicInfo& topic) {
+    // The starts are read first, so that no start is after its end.
+    const auto starts = list_offsets(topic, RD_KAFKA_OFFSET_BEGINNING);
+    if (!starts) return starts.error();
+    const auto ends = list_offsets(topic, RD_KAFKA_OFFSET_END);
+    if (!ends) return ends.error();
+    std::vector<PartitionOffsets> offsets;
+    for (std::size_t i = 0; i < starts->size(); ++i)
+        offsets.push_back({(*starts)[i].first, (*starts)[i].second, (*ends)[i].second});
     return offsets;
 }
 
-Result<std::vector<std::pair<std::int32_t, std::int64_t>>> KafkaAdmin::offsets_at(
-    const TopicInfo& topic, std::int64_t timestamp_ms) {
-    const std::string what = "cannot look up offsets by timestamp in topic " + topic.name;
-    const RdPartitions list = partition_list(topic, timestamp_ms);
-    const auto code =
-        rd_kafka_offsets_for_times(parts_->handle.get(), list.get(), parts_->timeout_ms());
-    if (code != RD_KAFKA_RESP_ERR_NO_ERROR) return rd_error(code, what);
-    const auto ends = offsets(topic);
+Result<KafkaAdmin::Offsets> KafkaAdmin::offsets_at(const TopicInfo& topic,
+                                                   std::int64_t timestamp_ms) {
+    // The ends are read first, so that a record that arrives meanwhile is not skipped.
+    const auto ends = list_offsets(topic, RD_KAFKA_OFFSET_END);
     if (!ends) return ends.error();
-    std::vector<std::pair<std::int32_t, std::int64_t>> found;
-    for (int i = 0; i < list->cnt; ++i) {
-        const rd_kafka_topic_partition_t& partition = list->elems[i];
-        if (partition.err != RD_KAFKA_RESP_ERR_NO_ERROR) return rd_error(partition.err, what);
-        std::int64_t offset = partition.offset;
-        if (offset < 0)
-            offset =
-                std::ranges::find(*ends, partition.partition, &PartitionOffsets::partition)->end;
-        found.emplace_back(partition.partition, offset);
-    }
-    std::ranges::sort(found);
+    auto found = list_offsets(topic, timestamp_ms);
+    for (std::size_t i = 0; found && i < found->size(); ++i)
+        if ((*found)[i].second < 0) (*found)[i].second = (*ends)[i].second;
     return found;
 }
 

@@ -97,14 +97,17 @@ public:
     // Of every partition, by id.
     Result<std::vector<PartitionOffsets>> offsets(const TopicInfo& topic);
     // Of each partition the first offset whose record is not older; the end when there is none.
-    Result<std::vector<std::pair<std::int32_t, std::int64_t>>> offsets_at(
-        const TopicInfo& topic, std::int64_t timestamp_ms);
+    using Offsets = std::vector<std::pair<std::int32_t, std::int64_t>>;
+    Result<Offsets> offsets_at(const TopicInfo& topic, std::int64_t timestamp_ms);
 
 private:
     struct Parts;
     friend class KafkaGroups;
 
     explicit KafkaAdmin(std::unique_ptr<Parts> parts);
+    // Sends one ListOffsets request to each leader, and returns the offsets in the order of the
+    // partitions.  It follows leaders that move, until the timeout.
+    Result<Offsets> list_offsets(const TopicInfo& topic, std::int64_t timestamp);
 
     std::unique_ptr<Parts> parts_;
 };

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "walrus/client/cli/testing/test_program.h"
+#include "walrus/client/kafka_admin.h"
 #include "walrus/client/test_text_server.h"
 
 namespace walrus::client {
@@ -374,6 +375,28 @@ TEST_F(WalrusCli, BashCompletesVerbsOptionsAndChoices) {
     EXPECT_THAT(complete("walrus-cli topics create t --tim", 4), HasSubstr("--timeout"));
     EXPECT_THAT(run({"completions", "zsh"}).out, HasSubstr("#compdef walrus-cli"));
     EXPECT_EQ(run({"completions", "fish"}).exit_code, 2);
+}
+
+TEST(KafkaAdmin, ReadsOffsetsFromALeaderThatMovedAfterTheTopicWasListed) {
+    MockKafka kafka(2);
+    kafka.create("t", 2);
+    const auto admin = KafkaAdmin::open({.bootstrap = kafka.address()});
+    ASSERT_TRUE(admin);
+    for (const bool by_time : {false, true}) {
+        const auto topic = (*admin)->topic("t");
+        ASSERT_TRUE(topic);
+        const std::int32_t other_broker = 3 - topic->partitions[1].leader;
+        rd_kafka_mock_partition_set_leader(kafka.cluster(), "t", 1, other_broker);
+        if (by_time) {
+            const auto found = (*admin)->offsets_at(*topic, 1000);
+            ASSERT_TRUE(found) << found.error().message;
+            EXPECT_EQ(*found, (KafkaAdmin::Offsets{{0, 0}, {1, 0}}));
+        } else {
+            const auto found = (*admin)->offsets(*topic);
+            ASSERT_TRUE(found) << found.error().message;
+            EXPECT_EQ(found->at(1).end, 0);
+        }
+    }
 }
 
 }  // namespace

@@ -137,12 +137,12 @@ private:
 // librdkafka's own small Kafka, in this process: it knows produce, fetch, offsets and groups.
 class MockKafka {
 public:
-    MockKafka() {
+    explicit MockKafka(int brokers = 1) {
         char message[256];
         rd_kafka_conf_t* conf = rd_kafka_conf_new();
         rd_kafka_conf_set_log_cb(conf, nullptr);
         handle_ = rd_kafka_new(RD_KAFKA_PRODUCER, conf, message, sizeof message);
-        cluster_ = rd_kafka_mock_cluster_new(handle_, 1);
+        cluster_ = rd_kafka_mock_cluster_new(handle_, brokers);
     }
     ~MockKafka() {
         rd_kafka_mock_cluster_destroy(cluster_);
