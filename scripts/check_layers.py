@@ -167,6 +167,8 @@ WORDS = (
         # The harness puts proxies between nodes.
         allowed=("walrus/net/*", "harness/resilience/network/*"),
     ),
+    Word("mutant", re.compile(r"\bmutant_on\b"), "move the switch into a .cc file (base/mutant.h)",
+         where=("*.h",), allowed=("walrus/base/mutant.h",)),
     Word("endl", re.compile(r"\bstd::endl\b"), "write '\\n'; flush where it matters"),
 )
 LEFT_OVER = re.compile(r"\bFIX" r"ME\b")  # Also in comments.

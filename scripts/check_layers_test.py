@@ -193,6 +193,7 @@ class WordRules(unittest.TestCase):
         ("sleep", "walrus/wal/a_test.cc", "std::this_thread::sleep_for(1s);"),
         ("sleep", "harness/runner/a_test.cc", "usleep(10);"),
         ("asio", "walrus/node/a.cc", "asio::io_context context;"),
+        ("mutant", "walrus/wal/a.h", "return mutant_on(Defect::kStaleIndex);"),
         ("endl", "harness/report/a.cc", "out << std::endl;"),
         ("left-over", "harness/report/a.cc", "// FIX" "ME"),
     )

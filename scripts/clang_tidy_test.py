@@ -43,7 +43,7 @@ class Cache(unittest.TestCase):
 
     def test_other_compiler_options_need_another_check(self):
         keys = {clang_tidy.fingerprint("walrus/base/result.h", "", flags, [])
-                for flags in ((), ("-DWALRUS_DEFECTS",))}
+                for flags in ((), ("-DWALRUS_MUTANTS",))}
         self.assertEqual(len(keys), 2)
 
 

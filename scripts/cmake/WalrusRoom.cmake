@@ -15,6 +15,9 @@
 #
 # walrus_test(program LABEL label SOURCES ... DEPS ...) adds one more GoogleTest program, for tests
 # of another label.
+#
+# walrus_use_mutants(program...) links test programs with the mutants (walrus/base/mutant.h) of all
+# libraries that they use.  Those libraries must be named as walrus::name.
 
 include(GoogleTest)
 
@@ -105,7 +108,7 @@ endif()
 # Gives the sources of a target to the compiler in batches.  CMake's own batches name their sources
 # by absolute paths, so that ccache would know nothing in another clone.  Left out are sources that
 # say so (SKIP_UNITY_BUILD_INCLUSION) or have flags of their own.  Sources with the same property
-# WALRUS_BATCH form one batch, which a test can replace as a whole.
+# WALRUS_BATCH form one batch.
 function(walrus_batch_sources target)
   get_target_property(size ${target} WALRUS_BATCH_SIZE)
   if(NOT size)
@@ -118,6 +121,10 @@ function(walrus_batch_sources target)
   set(together)
   set(named_batches)
   foreach(source IN LISTS sources)
+    if(source MATCHES "^\\$<TARGET_OBJECTS:")
+      list(APPEND alone ${source})
+      continue()
+    endif()
     cmake_path(ABSOLUTE_PATH source BASE_DIRECTORY ${folder} NORMALIZE)
     cmake_path(IS_PREFIX PROJECT_SOURCE_DIR ${source} ours)
     cmake_path(IS_PREFIX PROJECT_BINARY_DIR ${source} made)
@@ -301,22 +308,61 @@ function(walrus_fuzzer source)
   set_tests_properties(fuzz.${program} PROPERTIES LABELS fuzz TIMEOUT ${timeout})
 endfunction()
 
+function(walrus_use_mutants)
+  set_property(TARGET ${ARGN} PROPERTY WALRUS_USES_MUTANTS ON)
+  set_property(TARGET ${ARGN} APPEND PROPERTY COMPILE_DEFINITIONS WALRUS_MUTANTS)
+endfunction()
+
+# Sets `result` to those of the sources that call mutant_on().
+function(walrus_find_switches result)
+  set(found)
+  foreach(source IN LISTS ARGN)
+    file(STRINGS ${source} calls REGEX "mutant_on\\(" LIMIT_COUNT 1)
+    if(calls)
+      list(APPEND found ${source})
+    endif()
+  endforeach()
+  set(${result} ${found} PARENT_SCOPE)
+endfunction()
+
 function(walrus_room name)
   cmake_parse_arguments(ROOM "COLD" "LABEL"
     "HEADERS;SOURCES;DEPS;PRIVATE_DEPS;TESTS;TEST_DEPS;BENCHES;FUZZERS" ${ARGN})
   set(target walrus_${name})
+  walrus_find_switches(switched ${ROOM_SOURCES})
+  list(REMOVE_ITEM ROOM_SOURCES "" ${switched})
   add_library(${target} STATIC ${ROOM_SOURCES})
-  add_library(walrus::${name} ALIAS ${target})
   target_sources(${target} PUBLIC FILE_SET HEADERS BASE_DIRS ${PROJECT_SOURCE_DIR}
                  FILES ${ROOM_HEADERS})
   set_target_properties(${target} PROPERTIES EXPORT_NAME ${name}
                         VERIFY_INTERFACE_HEADER_SETS ON)
-  if(ROOM_COLD)
-    walrus_target(${target} COLD)
-  else()
-    walrus_target(${target})
+  set(parts ${target})
+  if(switched)
+    add_library(${target}_switched OBJECT ${switched})
+    target_sources(${target} PRIVATE $<TARGET_OBJECTS:${target}_switched>)
+    list(APPEND parts ${target}_switched)
   endif()
-  target_link_libraries(${target} PUBLIC ${ROOM_DEPS} PRIVATE ${ROOM_PRIVATE_DEPS})
+  if(switched AND WALRUS_BUILD_TESTS)
+    # This library shares the objects of the sources without a switch.  Each program links either
+    # it or the ordinary library, never both.
+    add_library(${target}_mutants STATIC EXCLUDE_FROM_ALL ${switched} $<TARGET_OBJECTS:${target}>)
+    target_compile_definitions(${target}_mutants PRIVATE WALRUS_MUTANTS)
+    list(APPEND parts ${target}_mutants)
+    add_library(${target}_choice INTERFACE)
+    target_link_libraries(${target}_choice INTERFACE
+      $<IF:$<BOOL:$<TARGET_PROPERTY:WALRUS_USES_MUTANTS>>,${target}_mutants,${target}>)
+    add_library(walrus::${name} ALIAS ${target}_choice)
+  else()
+    add_library(walrus::${name} ALIAS ${target})
+  endif()
+  foreach(part IN LISTS parts)
+    if(ROOM_COLD)
+      walrus_target(${part} COLD)
+    else()
+      walrus_target(${part})
+    endif()
+    target_link_libraries(${part} PUBLIC ${ROOM_DEPS} PRIVATE ${ROOM_PRIVATE_DEPS})
+  endforeach()
 
   if(WALRUS_BUILD_TESTS AND ROOM_TESTS)
     if(NOT ROOM_LABEL)

@@ -1,5 +1,5 @@
 walrus_room(base
-  HEADERS help_layout.h coverage_mark.h
+  HEADERS help_layout.h coverage_mark.h mutant.h
           aligned_buffer.h amount.h assert.h backoff.h
           big_endian.h bytes.h clock.h compact_map.h crc32c.h
           defect.h fields.h log.h mutex.h payload.h plausible_time.h printable.h random.h result.h

@@ -1,11 +1,9 @@
-// Deliberate defects of a server, each compiled in only for the harness's mutation matrix.
-//
-// Checks that never fail prove nothing.  The program walrusd-mutant (walrus/tests/mutant) holds
-// second copies of the few sources that ask here, built with WALRUS_DEFECTS, and chooses one defect
-// at its start; scenarios must then find it.  In every other build defect_on() is constant false.
+// The mutants (base/mutant.h) of walrusd-mutant, the storage engine and whole simulated brokers.
 #pragma once
 
 #include <cstdint>
+
+#include "walrus/base/mutant.h"
 
 namespace walrus {
 
@@ -32,16 +30,5 @@ enum class Defect : std::uint8_t {
     kFetchExceedsMaxBytes,       // Each loop may add a batch beyond the max_bytes of a fetch.
     kRecoveryForgetsExtents,     // A recovery drops the uploaded records that no survivor has.
 };
-
-#ifdef WALRUS_DEFECTS
-// A name of its own: the archives of the sound build hold the other one.
-inline namespace with_defects {
-bool defect_on(Defect defect);
-}
-#else
-constexpr bool defect_on(Defect) {
-    return false;
-}
-#endif
 
 }  // namespace walrus

@@ -1,11 +1,9 @@
-// Known bugs of the broker, compiled in only for the test that the simulator's checkers catch them.
-//
-// walrus_sim_broker_mutants_test holds second copies of the sources that call mutant_on(), built
-// with WALRUS_BROKER_MUTANTS.  Those sources are listed in simulator/broker/CMakeLists.txt.  In
-// every other build, mutant_on() is constant false.
+// The mutants (base/mutant.h) of the broker, which the simulator's checkers must catch.
 #pragma once
 
 #include <cstdint>
+
+#include "walrus/base/mutant.h"
 
 namespace walrus::broker {
 
@@ -38,19 +36,5 @@ enum class Mutant : std::uint8_t {
     kEndFromLocalReplica,  // A broker reports ends and lags without asking the partition's leader.
     kCount,
 };
-
-#ifdef WALRUS_BROKER_MUTANTS
-// The separate namespace keeps this function apart from the constant one in the libraries.
-inline namespace with_mutants {
-inline Mutant active_mutant = Mutant::kNone;
-inline bool mutant_on(Mutant mutant) {
-    return active_mutant == mutant;
-}
-}  // namespace with_mutants
-#else
-constexpr bool mutant_on(Mutant) {
-    return false;
-}
-#endif
 
 }  // namespace walrus::broker

@@ -1,12 +1,10 @@
 add_subdirectory(storage)
 
-set(raft_sources codec.cc confchange.cc election.cc membership.cc message.cc progress.cc quorum.cc
-                 raft.cc raft_log.cc read_index.cc reads.cc replication.cc snapshot.cc)
-
 walrus_room(raft
   HEADERS codec.h confchange.h message.h mutants.h options.h progress.h raft.h raft_log.h
           read_index.h ready.h
-  SOURCES ${raft_sources}
+  SOURCES codec.cc confchange.cc election.cc membership.cc message.cc progress.cc quorum.cc raft.cc
+          raft_log.cc read_index.cc reads.cc replication.cc snapshot.cc
   DEPS    walrus::base
   TESTS   codec_test.cc confchange_test.cc datadriven_test.cc progress_test.cc quorum_test.cc
           raft_log_test.cc raft_test.cc trap_test.cc testing/raft_script.cc testing/test_cluster.cc
@@ -28,16 +26,10 @@ if(WALRUS_BUILD_TESTS)
     SOURCES chaos_test.cc testing/chaos_cluster.cc testing/safety_checker.cc testing/test_node.cc
     DEPS    walrus::raft walrus::testing)
 
-  # A second copy of the room with its known bugs compiled in (mutants.h).  Never installed.
-  add_library(walrus_raft_mutants OBJECT EXCLUDE_FROM_ALL ${raft_sources})
-  walrus_target(walrus_raft_mutants)
-  target_compile_definitions(walrus_raft_mutants PUBLIC WALRUS_RAFT_MUTANTS)
-  target_include_directories(walrus_raft_mutants PUBLIC ${PROJECT_SOURCE_DIR})
-  target_link_libraries(walrus_raft_mutants PUBLIC walrus::base)
-
   walrus_test(walrus_raft_mutants_test LABEL sim
     SOURCES mutants_test.cc testing/chaos_cluster.cc testing/safety_checker.cc
             testing/test_cluster.cc testing/test_node.cc
             testing/trap_scenarios.cc
-    DEPS    walrus_raft_mutants)
+    DEPS    walrus::raft)
+  walrus_use_mutants(walrus_raft_mutants_test)
 endif()

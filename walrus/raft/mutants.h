@@ -1,9 +1,7 @@
-// Known ways to get Raft wrong, each compiled in only for tests.
-//
-// A checker that never fails proves nothing.  The target walrus_raft_mutants is a second copy of
-// this room built with WALRUS_RAFT_MUTANTS; a test switches one mutant on and must then see its
-// checker fail (mutants_test.cc).  In every other build mutant_on() is constant false.
+// The mutants (base/mutant.h) of Raft, which mutants_test.cc must catch.
 #pragma once
+
+#include "walrus/base/mutant.h"
 
 namespace walrus::raft {
 
@@ -43,17 +41,5 @@ enum class Mutant {
     kStepDownReportsLost,       // [15] A proposal of unknown outcome is reported as lost.
     kCount,
 };
-
-#ifdef WALRUS_RAFT_MUTANTS
-// One test at a time sets it; the copies of the room under test have no other global.
-inline Mutant active_mutant = Mutant::kNone;
-inline bool mutant_on(Mutant mutant) {
-    return active_mutant == mutant;
-}
-#else
-constexpr bool mutant_on(Mutant) {
-    return false;
-}
-#endif
 
 }  // namespace walrus::raft

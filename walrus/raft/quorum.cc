@@ -3,6 +3,8 @@
 #include <functional>
 #include <limits>
 
+#include "walrus/raft/mutants.h"
+
 namespace walrus::raft {
 
 std::uint64_t majority_reached(std::span<std::uint64_t> values) {
@@ -22,6 +24,16 @@ VoteResult combine(VoteResult a, VoteResult b) {
     if (a == VoteResult::kLost || b == VoteResult::kLost) return VoteResult::kLost;
     if (a == VoteResult::kPending || b == VoteResult::kPending) return VoteResult::kPending;
     return VoteResult::kWon;
+}
+
+std::span<const NodeId> other_voters(const ConfState& conf) {
+    if (mutant_on(Mutant::kJointCountsNewOnly)) return {};
+    return conf.outgoing;
+}
+
+std::span<const NodeId> voting_learners(const ConfState& conf) {
+    if (mutant_on(Mutant::kLearnersVote)) return conf.learners;
+    return {};
 }
 
 }  // namespace walrus::raft

@@ -9,7 +9,6 @@
 #include <span>
 
 #include "walrus/raft/message.h"
-#include "walrus/raft/mutants.h"
 
 namespace walrus::raft {
 
@@ -26,10 +25,10 @@ VoteResult majority_vote(std::size_t voters, std::size_t granted, std::size_t re
 VoteResult combine(VoteResult a, VoteResult b);
 
 // The voters whose consent is needed besides that of conf.voters.
-inline std::span<const NodeId> other_voters(const ConfState& conf) {
-    if (mutant_on(Mutant::kJointCountsNewOnly)) return {};
-    return conf.outgoing;
-}
+std::span<const NodeId> other_voters(const ConfState& conf);
+
+// Returns no learners, unless a mutant counts them as voters.
+std::span<const NodeId> voting_learners(const ConfState& conf);
 
 template <class ValueOf>
 std::uint64_t reached_by(std::span<const NodeId> voters, std::span<const NodeId> more,
@@ -45,9 +44,7 @@ std::uint64_t reached_by(std::span<const NodeId> voters, std::span<const NodeId>
 // reached: with match indexes the committed index, with read rounds the confirmed round.
 template <class ValueOf>
 std::uint64_t quorum_reached(const ConfState& conf, ValueOf&& value_of) {
-    std::span<const NodeId> learners;
-    if (mutant_on(Mutant::kLearnersVote)) learners = conf.learners;
-    return std::min(reached_by(conf.voters, learners, value_of),
+    return std::min(reached_by(conf.voters, voting_learners(conf), value_of),
                     reached_by(other_voters(conf), {}, value_of));
 }
 

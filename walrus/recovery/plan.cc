@@ -65,7 +65,7 @@ public:
             adapt_config(partition);
             report_.partitions += partition.is_companion() ? 0U : 1U;
         }
-        if (defect_on(Defect::kRecoveryForgetsExtents)) needed_in_bucket_.clear();
+        if (mutant_on(Defect::kRecoveryForgetsExtents)) needed_in_bucket_.clear();
         // The lost brokers may have deleted objects that this metadata still lists, so a partition
         // is uploaded again unless the bucket has records that the survivors lack.
         for (const auto& [id, partition] : std::as_const(data_).topics)

@@ -1,10 +1,7 @@
-set(simulator_sources
-  history_checker.cc linearizability.cc raft_checker.cc segment_checker.cc segment_load.cc
-  segment_load_clients.cc segment_trace.cc sim_cluster.cc sim_faults.cc sim_host.cc sim_raft.cc
-  sim_requests.cc sim_rot.cc sim_segments.cc sim_shrink.cc)
-
 walrus_room(simulator
-  SOURCES ${simulator_sources}
+  SOURCES history_checker.cc linearizability.cc raft_checker.cc segment_checker.cc segment_load.cc
+          segment_load_clients.cc segment_trace.cc sim_cluster.cc sim_faults.cc sim_host.cc
+          sim_raft.cc sim_requests.cc sim_rot.cc sim_segments.cc sim_shrink.cc
   DEPS    walrus::testing walrus::raft walrus::raft_storage walrus::cluster_segments
           walrus::cluster_store
 )
@@ -41,22 +38,14 @@ if(WALRUS_BUILD_TESTS)
   walrus_test(walrus_history_checker_test LABEL unit SOURCES history_checker_test.cc
               DEPS walrus::simulator)
 
-  # The same simulation of a Raft and of segments that have their known bugs (raft/mutants.h,
-  # cluster/metadata/mutants.h).  Never installed.
-  add_library(walrus_simulator_mutants OBJECT EXCLUDE_FROM_ALL ${simulator_sources})
-  walrus_target(walrus_simulator_mutants)
-  target_link_libraries(walrus_simulator_mutants
-                        PUBLIC walrus_raft_mutants walrus_raft_storage_mutants
-                               walrus_cluster_mutants walrus_cluster_store_mutants
-                               walrus::wal walrus::testing)
-  set(mutants walrus_simulator_mutants walrus_raft_storage_mutants walrus_raft_mutants
-              walrus_cluster_store_mutants walrus_cluster_mutants ${allocator})
-  walrus_test(walrus_sim_mutants_test LABEL sim SOURCES sim_mutants_test.cc DEPS ${mutants})
+  walrus_test(walrus_sim_mutants_test LABEL sim SOURCES sim_mutants_test.cc DEPS walrus::simulator)
   walrus_test(walrus_sim_segment_mutants_test LABEL sim SOURCES sim_segment_mutants_test.cc
-              DEPS ${mutants})
+              DEPS walrus::simulator)
   add_executable(walrus-segment-trace-mutants segment_trace_main.cc)
   walrus_target(walrus-segment-trace-mutants COLD)
-  target_link_libraries(walrus-segment-trace-mutants PRIVATE ${mutants})
+  target_link_libraries(walrus-segment-trace-mutants PRIVATE walrus::simulator ${allocator})
+  walrus_use_mutants(walrus_sim_mutants_test walrus_sim_segment_mutants_test
+                     walrus-segment-trace-mutants)
 endif()
 if(WALRUS_BUILD_BENCH)
   walrus_bench(sim_cluster_bench.cc DEPS walrus::simulator ${allocator})

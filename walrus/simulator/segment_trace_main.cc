@@ -19,7 +19,7 @@
 namespace walrus::testing {
 namespace {
 
-#ifdef WALRUS_CLUSTER_MUTANTS
+#ifdef WALRUS_MUTANTS
 using cluster::Mutant;
 
 // Those that break one of I1 to I7.
@@ -46,9 +46,9 @@ constexpr std::pair<std::string_view, Mutant> kMutants[] = {
 
 bool switch_on(std::string_view name) {
     for (const auto& [known, mutant] : kMutants) {
-        if (known == name) cluster::active_mutant = mutant;
+        if (known == name) set_mutant(mutant);
     }
-    return cluster::active_mutant != Mutant::kNone;
+    return !mutant_on(Mutant::kNone);
 }
 #else
 bool switch_on(std::string_view) {

@@ -49,10 +49,7 @@ constexpr Bug kBugs[] = {
 };
 
 void switch_on(const std::variant<RaftMutant, StoreMutant>& mutant) {
-    if (const auto* of_raft = std::get_if<RaftMutant>(&mutant)) raft::active_mutant = *of_raft;
-    if (const auto* of_store = std::get_if<StoreMutant>(&mutant)) {
-        raft_storage::active_mutant = *of_store;
-    }
+    std::visit([](auto chosen) { set_mutant(chosen); }, mutant);
 }
 
 SimClusterOptions options_of(std::uint64_t seed) {
@@ -78,8 +75,8 @@ class SimMutant : public ::testing::TestWithParam<Bug> {
 protected:
     SimMutant() { switch_on(GetParam().mutant); }
     ~SimMutant() override {
-        raft::active_mutant = RaftMutant::kNone;
-        raft_storage::active_mutant = StoreMutant::kNone;
+        set_mutant(RaftMutant::kNone);
+        set_mutant(StoreMutant::kNone);
     }
 };
 

@@ -63,10 +63,7 @@ constexpr Bug kBugs[] = {
 };
 
 void switch_on(const std::variant<Mutant, StoreMutant>& mutant) {
-    if (const auto* protocol = std::get_if<Mutant>(&mutant)) cluster::active_mutant = *protocol;
-    if (const auto* store = std::get_if<StoreMutant>(&mutant)) {
-        replica_store::active_mutant = *store;
-    }
+    std::visit([](auto chosen) { set_mutant(chosen); }, mutant);
 }
 
 SimClusterResult run(std::uint64_t seed, std::uint64_t requests_per_s = 20) {
@@ -88,8 +85,8 @@ class SimSegmentMutant : public ::testing::TestWithParam<Bug> {
 protected:
     SimSegmentMutant() { switch_on(GetParam().mutant); }
     ~SimSegmentMutant() override {
-        cluster::active_mutant = Mutant::kNone;
-        replica_store::active_mutant = StoreMutant::kNone;
+        set_mutant(Mutant::kNone);
+        set_mutant(StoreMutant::kNone);
     }
 };
 

@@ -36,14 +36,9 @@ if(WALRUS_BUILD_TESTS)
               DEPS walrus::wal walrus::testing)
   walrus_test(walrus_wal_catalog_test LABEL sim SOURCES catalog/topic_catalog_test.cc
               DEPS walrus::wal walrus::testing)
-  # Second copies of what asks for a defect; the linker takes them instead of the archive's, where
-  # they must be objects of their own (as for walrusd-mutant).
-  set(defective read/log_index.cc rewrite/sorted_writer.cc)
-  set_source_files_properties(${defective} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-  walrus_test(walrus_wal_mutants_test LABEL sim
-              SOURCES ${defective} testing/crash_script.cc mutants_test.cc DEPS walrus::wal
-                      walrus::testing)
-  target_compile_definitions(walrus_wal_mutants_test PRIVATE WALRUS_DEFECTS)
+  walrus_test(walrus_wal_mutants_test LABEL sim SOURCES testing/crash_script.cc mutants_test.cc
+              DEPS walrus::wal walrus::testing)
+  walrus_use_mutants(walrus_wal_mutants_test)
   walrus_test(walrus_wal_stress_test LABEL stress
               SOURCES concurrency_test.cc driver_test.cc first_file_test.cc wal_model_test.cc
                       read/read_cache_test.cc read/speculation_budget_test.cc

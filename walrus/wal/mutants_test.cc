@@ -1,26 +1,11 @@
 // The crash script against logs with known bugs: checks that never fail prove nothing.
-//
-// This program has second copies of the sources that ask for a defect, built with WALRUS_DEFECTS.
 #include <gtest/gtest.h>
 
 #include "walrus/base/defect.h"
 #include "walrus/testing/seed.h"
 #include "walrus/wal/testing/crash_script.h"
 
-namespace walrus {
-namespace {
-
-Defect active_defect = Defect::kNone;
-
-}  // namespace
-
-inline namespace with_defects {
-bool defect_on(Defect defect) {
-    return active_defect == defect;
-}
-}  // namespace with_defects
-
-namespace wal {
+namespace walrus::wal {
 namespace {
 
 using testing::CrashKind;
@@ -50,12 +35,12 @@ std::string find_loss() {
 
 class WalMutants : public ::testing::Test {
 protected:
-    ~WalMutants() override { active_defect = Defect::kNone; }
+    ~WalMutants() override { set_mutant(Defect::kNone); }
 };
 
 TEST_F(WalMutants, ALogFileGivenUpBeforeItsSuccessorIsDurableIsMissed) {
     EXPECT_EQ(find_loss(), "");
-    active_defect = Defect::kSortedUnsynced;
+    set_mutant(Defect::kSortedUnsynced);
     EXPECT_NE(find_loss(), "");
 }
 
@@ -87,10 +72,9 @@ TEST_F(WalMutants, AnIndexOfAnotherFileLeadsAstray) {
         return false;
     };
     EXPECT_FALSE(misled());
-    active_defect = Defect::kStaleIndex;
+    set_mutant(Defect::kStaleIndex);
     EXPECT_TRUE(misled());
 }
 
 }  // namespace
-}  // namespace wal
-}  // namespace walrus
+}  // namespace walrus::wal

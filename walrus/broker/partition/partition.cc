@@ -36,12 +36,12 @@ Offset ClusterPartition::high_watermark(const cluster::Topic& topic) const {
     const cluster::Segment& last = topic.last();
     const Offset sealed = last.state == cluster::SegmentState::kSealed ? last.end() : last.base;
     const Offset end = std::max(sealed, core_.member->readable_end(topic.id));
-    return defect_on(Defect::kStaleRead) ? stale_end(this, end, core_.now_ns()) : end;
+    return mutant_on(Defect::kStaleRead) ? stale_end(this, end, core_.now_ns()) : end;
 }
 
 std::optional<AcknowledgedEnd> ClusterPartition::acknowledged_beyond(Offset readable) const {
     const std::optional<Offset> end = core_.member->committed_end(place_.topic);
-    if (!end || *end <= readable || defect_on(Defect::kStaleRead)) return std::nullopt;
+    if (!end || *end <= readable || mutant_on(Defect::kStaleRead)) return std::nullopt;
     return AcknowledgedEnd{*end, std::max(topic()->log_start_offset(), ledger()->stable_end(*end))};
 }
 

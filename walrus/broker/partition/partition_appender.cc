@@ -103,7 +103,7 @@ void PartitionAppender::append_kept(Bytes batch, const KeepBytes& keep, AppendOp
     }
     if (status && append_now(*found, *checked, done)) return;
     cluster::Batch stored{.records = checked->records, .producer = checked->producer};
-    if (defect_on(Defect::kDuplicateOnRetry)) stored.producer = {};
+    if (mutant_on(Defect::kDuplicateOnRetry)) stored.producer = {};
     stored.restarts_sequence = options.adds_partition && stored.producer.is_transactional();
     const bool is_changed = !checked->is_head_right;
     if (const auto owner = is_changed ? nullptr : keep(batch); owner != nullptr) {
@@ -230,7 +230,7 @@ void PartitionAppender::submit(const cluster::Topic& found, Append&& append) {
         has_space = core_.member->check_replica_capacity(found);
     if (!has_space)
         return answer(append, {.outcome = AppendOutcome::kFailed, .status = has_space.error()});
-    if (defect_on(Defect::kReuseOffsets))
+    if (mutant_on(Defect::kReuseOffsets))
         return answer(
             append,
             {.outcome = AppendOutcome::kAppended,

@@ -76,7 +76,7 @@ void PartitionReader::answer_fetch(Result<Batches> batches, const FetchCallback&
         stored.reserve(owner->size());
         const cluster::Topic* read = partition_.topic();
         for (const member::ReadBatch& batch : *owner) {
-            if (defect_on(Defect::kStaleRead) && batch.offset >= partition_.high_watermark(*read))
+            if (mutant_on(Defect::kStaleRead) && batch.offset >= partition_.high_watermark(*read))
                 break;
             stored.push_back(
                 {batch.offset, leader_epoch_of(read, batch), as_bytes(batch.data.text())});
@@ -88,7 +88,7 @@ void PartitionReader::answer_fetch(Result<Batches> batches, const FetchCallback&
 
 bool PartitionReader::answer_from_tail(Offset from, Offset end, std::uint64_t max_bytes,
                                        const FetchCallback& done) {
-    if (defect_on(Defect::kSilentFlip)) return false;
+    if (mutant_on(Defect::kSilentFlip)) return false;
     FetchedBatches fetched;
     const std::optional<Offset> first = core_.tails.read(tail_, {from, end}, max_bytes, fetched);
     if (first) finish_fetch(std::move(fetched), *first, done);
@@ -180,7 +180,7 @@ void PartitionReader::end_offset(OffsetCallback done) {
     confirm_end(core_.loop.now_ms() + kConfirmTimeoutMs,
                 [this, done = std::move(done)](const Result<Offset>& confirmed) {
                     if (!confirmed) return done(confirmed);
-                    if (defect_on(Defect::kStaleRead))
+                    if (mutant_on(Defect::kStaleRead))
                         return done(partition_.high_watermark(*partition_.topic()));
                     if (partition_.high_watermark(*partition_.topic()) >= *confirmed)
                         return done(confirmed);
@@ -289,7 +289,7 @@ void PartitionReader::fetch_committed(std::weak_ptr<const void> reader, Offset f
     const cluster::Topic* const found = partition_.topic();
     const Offset end = partition_.usable(found) ? partition_.high_watermark(*found) : Offset{};
     // There are no records to be given.
-    if (from >= end || from < found->log_start_offset() || defect_on(Defect::kDirtyRead) ||
+    if (from >= end || from < found->log_start_offset() || mutant_on(Defect::kDirtyRead) ||
         mutant_on(Mutant::kReadsPastStableOffset))
         return fetch_for(std::move(reader), from, max_bytes, std::move(done));
     const Result<Offset> stable = partition_.transactions().stable_end(end);

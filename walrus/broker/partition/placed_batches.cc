@@ -47,7 +47,7 @@ Status place_batches(const std::vector<StoredBatch>& batches, std::shared_ptr<co
         std::memcpy(at, batch.data.data(), copied);
         records::place_batch({at, copied}, static_cast<std::int64_t>(batch.offset.value),
                              batch.leader_epoch);
-        if (defect_on(Defect::kSilentFlip) && batch.offset.value % 50 == 49)
+        if (mutant_on(Defect::kSilentFlip) && batch.offset.value % 50 == 49)
             at[copied - 20] ^= std::byte{0x10};
         at += copied;
         const auto header = records::RecordBatchView::parse(batch.data);

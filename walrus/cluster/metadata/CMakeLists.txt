@@ -27,7 +27,3 @@ walrus_room(cluster_metadata
   BENCHES bench/remote_log_bench.cc bench/snapshot_bench.cc
   FUZZERS apply/apply_fuzz.cc
 )
-
-# For the copy of the cluster that has its known bugs.
-list(TRANSFORM cluster_metadata_sources PREPEND ../metadata/)
-set(cluster_metadata_sources ${cluster_metadata_sources} PARENT_SCOPE)

@@ -1,11 +1,9 @@
-// Known ways to get the segment protocol wrong, each compiled in only for tests.
-//
-// A checker that never fails proves nothing.  The target walrus_cluster_mutants is a second copy of
-// this room built with WALRUS_CLUSTER_MUTANTS; a test switches one mutant on and must then see its
-// checker fail (mutants_test.cc).  In every other build mutant_on() is constant false.
+// The mutants (base/mutant.h) of the metadata and of the segment protocol.
 #pragma once
 
 #include <cstdint>
+
+#include "walrus/base/mutant.h"
 
 namespace walrus::cluster {
 
@@ -46,17 +44,5 @@ enum class Mutant : std::uint8_t {
     kIncompleteReplicaCounts,   // [reports] An empty or corrupt replica is never recorded.
     kCount,
 };
-
-#ifdef WALRUS_CLUSTER_MUTANTS
-// One test at a time sets it; the copy of the room under test has no other global.
-inline Mutant active_mutant = Mutant::kNone;
-inline bool mutant_on(Mutant mutant) {
-    return active_mutant == mutant;
-}
-#else
-constexpr bool mutant_on(Mutant) {
-    return false;
-}
-#endif
 
 }  // namespace walrus::cluster

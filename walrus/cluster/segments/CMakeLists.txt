@@ -47,17 +47,9 @@ if(WALRUS_BUILD_TESTS)
     SOURCES testing/seal_search_test.cc testing/seal_search.cc testing/seal_world.cc
     DEPS    walrus::cluster_segments)
 
-  # A second copy of both rooms with their known bugs compiled in (metadata/mutants.h).  Never
-  # installed.
-  add_library(walrus_cluster_mutants OBJECT EXCLUDE_FROM_ALL ${cluster_metadata_sources}
-                                                             ${cluster_segments_sources})
-  walrus_target(walrus_cluster_mutants)
-  target_compile_definitions(walrus_cluster_mutants PUBLIC WALRUS_CLUSTER_MUTANTS)
-  target_include_directories(walrus_cluster_mutants PUBLIC ${PROJECT_SOURCE_DIR})
-  target_link_libraries(walrus_cluster_mutants PUBLIC walrus::base walrus::records fmt::fmt)
-
   walrus_test(walrus_cluster_mutants_test LABEL sim
     SOURCES mutants_test.cc testing/producer_scenario.cc testing/seal_search.cc
             testing/seal_world.cc testing/test_nodes.cc
-    DEPS    walrus_cluster_mutants)
+    DEPS    walrus::cluster_segments)
+  walrus_use_mutants(walrus_cluster_mutants_test)
 endif()

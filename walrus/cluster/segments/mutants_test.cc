@@ -18,8 +18,8 @@ namespace {
 // Switches a mutant on for one scope.
 class WithMutant {
 public:
-    explicit WithMutant(Mutant mutant) { active_mutant = mutant; }
-    ~WithMutant() { active_mutant = Mutant::kNone; }
+    explicit WithMutant(Mutant mutant) { set_mutant(mutant); }
+    ~WithMutant() { set_mutant(Mutant::kNone); }
     WithMutant(const WithMutant&) = delete;
     WithMutant& operator=(const WithMutant&) = delete;
 };

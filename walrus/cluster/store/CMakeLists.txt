@@ -28,12 +28,3 @@ if(WALRUS_INSTALL)
   include(GNUInstallDirs)
   install(TARGETS walrus-replicas RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 endif()
-
-if(WALRUS_BUILD_TESTS)
-  # A copy of the room with its known bugs (mutants.h), on top of a protocol that has its own, for
-  # the simulator.  Never installed.
-  add_library(walrus_cluster_store_mutants OBJECT EXCLUDE_FROM_ALL ${cluster_store_sources})
-  walrus_target(walrus_cluster_store_mutants)
-  target_compile_definitions(walrus_cluster_store_mutants PUBLIC WALRUS_REPLICA_STORE_MUTANTS)
-  target_link_libraries(walrus_cluster_store_mutants PUBLIC walrus_cluster_mutants walrus::wal)
-endif()

@@ -19,7 +19,7 @@ std::uint64_t excess_over(std::uint64_t bytes, std::uint64_t threshold) {
 }  // namespace
 
 void DiskBudget::update(const DiskMeasurement& measurement) {
-    if (measurement.space.size_bytes == 0 || defect_on(Defect::kRemovalNeedsSpace)) return;
+    if (measurement.space.size_bytes == 0 || mutant_on(Defect::kRemovalNeedsSpace)) return;
     const std::lock_guard lock(mutex_);
     measured_ = measurement;
     recompute(measurement.position);
@@ -79,7 +79,7 @@ void DiskBudget::recompute(const wal::WritePosition& position) {
         .accepts_failover_copies =
             overdrawn < std::max(file_bytes_ / 4 * 3, excess_over(available, 2 * file_bytes_)),
         .accepts_compaction = now != DiskLevel::kFull || used < compaction_share};
-    if (defect_on(Defect::kRepairIgnoresSpace)) balance_.copy_headroom_bytes = UINT32_MAX;
+    if (mutant_on(Defect::kRepairIgnoresSpace)) balance_.copy_headroom_bytes = UINT32_MAX;
     level_ = now;
     backlog_bytes_ = excess_over(available, reserve + file_bytes_) + file_bytes_ / 4;
     pressure_.is_low = is_low();

@@ -26,7 +26,7 @@ bool is_ballast_scarce(const wal::Wal& log, std::uint64_t file_bytes) {
 
 void ReplicaStore::submit_urgent_writes() {
     reached<"urgent writes pass a full WAL">();
-    if (defect_on(Defect::kRemovalNeedsSpace)) return;
+    if (mutant_on(Defect::kRemovalNeedsSpace)) return;
     std::vector<Frame> frames;
     std::map<cluster::SegmentKey, std::size_t> removal_at;
     for (; !waiting_.empty(); waiting_.pop_front()) {

@@ -210,7 +210,7 @@ OffsetFetchGroupResponse committed_of(const Context& context, const Call& call,
             part.error = ErrorCode::kUnstableOffsetCommit;
         if (!found || part.error != ErrorCode::kNone) return;
         part.committed_offset = broker::client_offset(found->offset);
-        if (defect_on(Defect::kSkipCommitted)) ++part.committed_offset;
+        if (mutant_on(Defect::kSkipCommitted)) ++part.committed_offset;
         part.leader_epoch = found->leader_epoch;
         part.metadata = std::move(found->metadata);
     };

@@ -121,7 +121,7 @@ void find_time(broker::Partition& partition, std::int64_t time, bool is_committe
         TimeLookup::look(search, first_ms);
     };
     if (is_committed_only) return partition.stable_offset(std::move(on_end));
-    if (defect_on(Defect::kTimeSearchUnconfirmed)) return TimeLookup::look(search, first_ms);
+    if (mutant_on(Defect::kTimeSearchUnconfirmed)) return TimeLookup::look(search, first_ms);
     partition.end_offset(std::move(on_end));
 }
 

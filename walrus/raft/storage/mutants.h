@@ -1,9 +1,7 @@
-// Known ways to get a Raft store wrong, each compiled in only for tests.
-//
-// The target walrus_raft_storage_mutants is a second copy of this room built with
-// WALRUS_RAFT_STORAGE_MUTANTS; simulator/sim_mutants_test.cc switches one on and must see it
-// caught. In every other build mutant_on() is constant false.
+// The mutants (base/mutant.h) of the Raft store, for simulator/sim_mutants_test.cc.
 #pragma once
+
+#include "walrus/base/mutant.h"
 
 namespace walrus::raft_storage {
 
@@ -19,17 +17,5 @@ enum class Mutant {
     kForgetsAtSecondRestart,  // [16] What the first restart wrote anew lacks the entries.
     kCount,
 };
-
-#ifdef WALRUS_RAFT_STORAGE_MUTANTS
-// One test at a time sets it.
-inline Mutant active_mutant = Mutant::kNone;
-inline bool mutant_on(Mutant mutant) {
-    return active_mutant == mutant;
-}
-#else
-constexpr bool mutant_on(Mutant) {
-    return false;
-}
-#endif
 
 }  // namespace walrus::raft_storage

@@ -5,6 +5,7 @@
 
 #include "walrus/base/assert.h"
 #include "walrus/base/log.h"
+#include "walrus/raft/storage/mutants.h"
 #include "walrus/raft/storage/storage_directory.h"
 #include "walrus/wal/verify.h"
 
@@ -387,6 +388,10 @@ void Storage::clean_up(std::function<void()> cleanup) const {
 void Storage::free_obsolete_entries() {
     const auto entries = std::make_shared<std::deque<raft::Entry>>(state_.take_obsolete_entries());
     clean_up([entries] { entries->clear(); });
+}
+
+std::uint64_t Storage::durable_batch() const {
+    return mutant_on(Mutant::kAcceptedIsDurable) ? accepted_batch_ : acks_.durable_batch();
 }
 
 Status Storage::flush() {

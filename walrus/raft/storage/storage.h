@@ -18,7 +18,6 @@
 #include "walrus/base/result.h"
 #include "walrus/raft/ready.h"
 #include "walrus/raft/storage/ack_queue.h"
-#include "walrus/raft/storage/mutants.h"
 #include "walrus/raft/storage/record.h"
 #include "walrus/raft/storage/snapshot_file.h"
 #include "walrus/raft/storage/stored_state.h"
@@ -113,9 +112,7 @@ public:
     // max_payload_bytes(); nothing was written.
     Status submit(const raft::Ready& ready);
     // All batches up to it are durable; for Raft::persisted().  Any thread.
-    std::uint64_t durable_batch() const {
-        return mutant_on(Mutant::kAcceptedIsDurable) ? accepted_batch_ : acks_.durable_batch();
-    }
+    std::uint64_t durable_batch() const;
     // Waits until every submitted batch is durable.  With Threading::kInline nothing becomes
     // durable otherwise.
     Status flush();

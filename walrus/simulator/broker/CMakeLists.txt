@@ -22,37 +22,8 @@ walrus_test(walrus_sim_broker_test LABEL sim
                     scripted/append_order_test.cc checkers/topic_model_test.cc
             DEPS walrus_broker_simulator)
 
-# The same simulation with the known bugs of broker/mutants.h.  Only the sources that have one are
-# compiled a second time.  The linker prefers these copies to the library's, provided that they
-# share no object with other sources there, so they form a batch of their own.
-set(mutated_sources
-  compaction/key_sieve.cc groups/consumer_group.cc groups/groups.cc partition/partition_appender.cc
-  partition/partition_reader.cc partition/partition_transactions.cc transactions/transaction.cc
-  transactions/transaction_coordinator.cc transactions/transactional_ids.cc remote/cleaner.cc
-  remote/cluster_cut.cc remote/object_commit.cc remote/object_filler.cc remote/partition_cuts.cc
-  remote/checkpoint_writer.cc share/share_partition.cc partition/end_reader.cc)
-list(TRANSFORM mutated_sources PREPEND ${PROJECT_SOURCE_DIR}/walrus/broker/)
-set_source_files_properties(${mutated_sources} TARGET_DIRECTORY walrus_broker
-                            PROPERTIES WALRUS_BATCH mutated)
-# The same holds for the simulator's part of base/defect.h.
-set(cluster_metadata_defective cluster/metadata/apply/apply_topic_records.cc)
-set(cluster_member_defective cluster/member/joining/voter_changes.cc)
-set(cluster_store_defective cluster/store/disk_budget.cc cluster/store/urgent_writes.cc)
-set(node_kafka_defective node/kafka/offset_requests.cc node/kafka/fetching/fetch_round.cc)
-set(recovery_defective recovery/plan.cc)
-foreach(module cluster_metadata cluster_member cluster_store node_kafka recovery)
-  list(TRANSFORM ${module}_defective PREPEND ${PROJECT_SOURCE_DIR}/walrus/)
-  set_source_files_properties(${${module}_defective} TARGET_DIRECTORY walrus_${module}
-                              PROPERTIES WALRUS_BATCH mutated)
-  list(APPEND mutated_sources ${${module}_defective})
-endforeach()
 walrus_test(walrus_sim_broker_mutants_test LABEL sim SOURCES sim_broker_mutants_test.cc
             DEPS walrus_broker_simulator)
-target_sources(walrus_sim_broker_mutants_test PRIVATE ${mutated_sources})
-target_compile_definitions(walrus_sim_broker_mutants_test
-                           PRIVATE WALRUS_BROKER_MUTANTS WALRUS_DEFECTS)
-
-# The known bugs of cluster/metadata/mutants.h that cost progress.  The linker prefers the objects
-# of walrus_cluster_mutants to those in the libraries.
 walrus_test(walrus_sim_progress_test LABEL sim SOURCES sim_progress_test.cc
-            DEPS walrus_cluster_mutants walrus_broker_simulator)
+            DEPS walrus_broker_simulator)
+walrus_use_mutants(walrus_sim_broker_mutants_test walrus_sim_progress_test)

@@ -8,16 +8,6 @@
 #include "walrus/broker/mutants.h"
 #include "walrus/simulator/broker/broker_simulation.h"
 
-namespace walrus {
-
-Defect active_defect = Defect::kNone;
-
-bool with_defects::defect_on(Defect defect) {
-    return defect == active_defect;
-}
-
-}  // namespace walrus
-
 namespace walrus::broker_sim {
 namespace {
 
@@ -75,7 +65,7 @@ constexpr std::array<KnownBug, 25> kKnownBugs = {{
 
 class BrokerMutant : public ::testing::TestWithParam<KnownBug> {
 protected:
-    ~BrokerMutant() override { broker::active_mutant = Mutant::kNone; }
+    ~BrokerMutant() override { set_mutant(Mutant::kNone); }
 };
 
 TEST_P(BrokerMutant, ViolatesItsInvariantInARunThatPassesWithoutIt) {
@@ -85,11 +75,11 @@ TEST_P(BrokerMutant, ViolatesItsInvariantInARunThatPassesWithoutIt) {
                                         .workloads = {bug.workload},
                                         .has_object_store = bug.has_object_store,
                                         .first_cluster_version = bug.first_cluster_version};
-        broker::active_mutant = bug.mutant;
+        set_mutant(bug.mutant);
         const std::string violation = simulate(options).violation.value_or("");
         if (!violation.starts_with(bug.invariant)) continue;
         fmt::print("caught at seed {}: {}\n", seed, violation);
-        broker::active_mutant = Mutant::kNone;
+        set_mutant(Mutant::kNone);
         EXPECT_EQ(simulate(options).violation.value_or(""), "") << "seed " << seed;
         return;
     }
@@ -100,7 +90,7 @@ INSTANTIATE_TEST_SUITE_P(Mutants, BrokerMutant, ::testing::ValuesIn(kKnownBugs),
                          [](const auto& each) { return std::string(each.param.name); });
 
 TEST_F(BrokerMutant, AWrongLagIsFoundWithin200OrdinarySeeds) {
-    broker::active_mutant = Mutant::kEndFromLocalReplica;
+    set_mutant(Mutant::kEndFromLocalReplica);
     for (std::uint64_t seed = 1; seed <= 200; ++seed) {
         const std::string violation = simulate(options_for_seed(seed)).violation.value_or("");
         if (!violation.starts_with("wrong-lag")) continue;
@@ -135,20 +125,20 @@ constexpr std::array<PastFault, 9> kPastFaults = {{
 
 class BrokerDefect : public ::testing::TestWithParam<PastFault> {
 protected:
-    ~BrokerDefect() override { active_defect = Defect::kNone; }
+    ~BrokerDefect() override { set_mutant(Defect::kNone); }
 };
 
 TEST_P(BrokerDefect, IsFoundByTheOrdinarySeeds) {
     constexpr std::uint64_t kSeeds = 2'000;
     const PastFault& fault = GetParam();
-    active_defect = fault.defect;
+    set_mutant(fault.defect);
     for (std::uint64_t i = 0; i < kSeeds; ++i) {
         const SimulationOptions options = options_for_seed((fault.first_seed - 1 + i) % kSeeds + 1);
         if (!options.workloads.contains(fault.workload)) continue;
         const std::string violation = simulate(options).violation.value_or("");
         if (!violation.empty()) fmt::print("seed {}: {}\n", options.seed, violation);
         if (violation.find(fault.symptom) == std::string::npos) continue;
-        active_defect = Defect::kNone;
+        set_mutant(Defect::kNone);
         EXPECT_EQ(simulate(options).violation.value_or(""), "") << "seed " << options.seed;
         return;
     }

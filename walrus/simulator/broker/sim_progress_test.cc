@@ -10,12 +10,12 @@ namespace {
 using cluster::Mutant;
 
 std::string violation_with(Mutant mutant, GrayFailure failure, std::uint64_t seed) {
-    cluster::active_mutant = mutant;
+    set_mutant(mutant);
     const SimulationResult result = simulate({.seed = seed,
                                               .gray_failure = failure,
                                               .brokers = seed % 2 == 0 ? 5U : 3U,
                                               .loops = seed / 2 % 2 == 1 ? 3U : 1U});
-    cluster::active_mutant = Mutant::kNone;
+    set_mutant(Mutant::kNone);
     return result.violation.value_or("");
 }
 
@@ -48,9 +48,9 @@ TEST(SimProgress, AHungBrokerThatCountsAsHealthyIsCaught) {
 
 TEST(SimReports, AnEmptyReplicaThatCountsIsFoundWithin200OrdinarySeeds) {
     for (std::uint64_t seed = 1; seed <= 200; ++seed) {
-        cluster::active_mutant = Mutant::kIncompleteReplicaCounts;
+        set_mutant(Mutant::kIncompleteReplicaCounts);
         const std::string violation = simulate(options_for_seed(seed)).violation.value_or("");
-        cluster::active_mutant = Mutant::kNone;
+        set_mutant(Mutant::kNone);
         if (!violation.starts_with("wrong-count")) continue;
         fmt::print("caught at seed {}: {}\n", seed, violation);
         EXPECT_EQ(simulate(options_for_seed(seed)).violation.value_or(""), "");

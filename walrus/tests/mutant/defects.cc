@@ -6,11 +6,10 @@
 #include "walrus/base/defect.h"
 #include "walrus/cluster/metadata/mutants.h"
 
-namespace walrus {
+namespace walrus::node {
 namespace {
 
-Defect active_defect = Defect::kNone;  // Set before the server starts, never again.
-bool syncs_late = false;  // Limits kAckBeforeSync to the writes that skips_sync() selects.
+using cluster::Mutant;
 
 // Returns true for 19 of 20 WAL writes.  The first writes are all synced, so that the cluster's
 // metadata survives a power cut and only the latest records are lost.
@@ -28,52 +27,26 @@ bool reuses_offset() {
     return ++batches % 500 == 0;
 }
 
-}  // namespace
-
-inline namespace with_defects {
-bool defect_on(Defect defect) {
-    if (active_defect != defect) return false;
-    if (defect == Defect::kReuseOffsets) return reuses_offset();
-    return !syncs_late || skips_sync();
-}
-}  // namespace with_defects
-
-namespace node {
-namespace {
-
-using cluster::Mutant;
-
-template <Defect defect>
-void server() {
-    active_defect = defect;
-}
-
-void late_sync() {
-    active_defect = Defect::kAckBeforeSync;
-    syncs_late = true;
-}
-
-// The segment protocol has its known bugs already, for its own tests.
-template <Mutant mutant>
-void protocol() {
-    cluster::active_mutant = mutant;
+template <auto Chosen, bool (*Condition)() = nullptr>
+void plant() {
+    set_mutant(Chosen, Condition);
 }
 
 constexpr KnownDefect kDefects[] = {
     {"none", [] {}},
-    {"ack-before-sync", server<Defect::kAckBeforeSync>},
-    {"late-sync", late_sync},
-    {"reuse-offsets", server<Defect::kReuseOffsets>},
-    {"duplicate-on-retry", server<Defect::kDuplicateOnRetry>},
-    {"stale-read", server<Defect::kStaleRead>},
-    {"silent-flip", server<Defect::kSilentFlip>},
-    {"dirty-read", server<Defect::kDirtyRead>},
-    {"skip-committed-offset", server<Defect::kSkipCommitted>},
-    {"drop-at-rollover", protocol<Mutant::kRolloverBeforeDrain>},
-    {"serve-after-fencing", protocol<Mutant::kServesAfterFence>},
-    {"fence-without-read", protocol<Mutant::kFenceWithoutRead>},
-    {"read-without-fence", protocol<Mutant::kFenceDoesNotPromise>},
-    {"seal-too-short", protocol<Mutant::kLengthIsShortest>},
+    {"ack-before-sync", plant<Defect::kAckBeforeSync>},
+    {"late-sync", plant<Defect::kAckBeforeSync, skips_sync>},
+    {"reuse-offsets", plant<Defect::kReuseOffsets, reuses_offset>},
+    {"duplicate-on-retry", plant<Defect::kDuplicateOnRetry>},
+    {"stale-read", plant<Defect::kStaleRead>},
+    {"silent-flip", plant<Defect::kSilentFlip>},
+    {"dirty-read", plant<Defect::kDirtyRead>},
+    {"skip-committed-offset", plant<Defect::kSkipCommitted>},
+    {"drop-at-rollover", plant<Mutant::kRolloverBeforeDrain>},
+    {"serve-after-fencing", plant<Mutant::kServesAfterFence>},
+    {"fence-without-read", plant<Mutant::kFenceWithoutRead>},
+    {"read-without-fence", plant<Mutant::kFenceDoesNotPromise>},
+    {"seal-too-short", plant<Mutant::kLengthIsShortest>},
 };
 
 }  // namespace
@@ -82,5 +55,4 @@ std::span<const KnownDefect> known_defects() {
     return kDefects;
 }
 
-}  // namespace node
-}  // namespace walrus
+}  // namespace walrus::node

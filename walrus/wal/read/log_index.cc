@@ -198,7 +198,7 @@ Result<std::shared_ptr<const FileIndex>> FileIndex::decode(Bytes bytes, std::uin
         return damaged("checksum mismatch");
     const bool made_for_it =
         load_le<std::uint64_t>(at + 8) == number && load_le<std::uint32_t>(at + 16) == epoch;
-    if (!made_for_it && !defect_on(Defect::kStaleIndex))
+    if (!made_for_it && !mutant_on(Defect::kStaleIndex))
         return damaged("belongs to an earlier use of the recycled WAL file");
     const std::uint64_t left_wall_ms = load_le<std::uint64_t>(at + 24);
     const std::uint64_t topic_count = load_le<std::uint64_t>(at + 32);

@@ -134,7 +134,7 @@ Result<std::shared_ptr<const FileIndex>> SortedWriter::finish(const TopicTable* 
     WALRUS_RETURN_IF_ERROR(put(encoded));
     WALRUS_RETURN_IF_ERROR(pad_to(align_up(position_, env::kBlockSize)));
     WALRUS_RETURN_IF_ERROR(flush());
-    if (!defect_on(Defect::kSortedUnsynced)) WALRUS_RETURN_IF_ERROR(file_->sync_data());
+    if (!mutant_on(Defect::kSortedUnsynced)) WALRUS_RETURN_IF_ERROR(file_->sync_data());
     file_.reset();
     if (topics == nullptr) return std::move(index_).finish_sparse(epoch_, left_wall_ms);
     return std::move(index_).finish(epoch_, left_wall_ms, topics->index_topics());

@@ -59,7 +59,7 @@ Status LogWriter::begin_piece(WritePiece& piece) {
     request.file = piece.file->file.get();
     request.bytes = {staging_.at(piece.begin), piece.end - piece.begin};
     request.position = piece.begin.value % files_.config().file_size;
-    const bool syncs = syncs_every_group() && !defect_on(Defect::kAckBeforeSync);
+    const bool syncs = syncs_every_group() && !mutant_on(Defect::kAckBeforeSync);
     request.durability = syncs ? env::Durability::kData : env::Durability::kNone;
     request.status = {};
     return {};

@@ -24,7 +24,7 @@ bool counts_for_quorum(const raft::Raft& raft, cluster::NodeId broker) {
 void VoterChanges::tick(const std::set<cluster::NodeId>& leaving, std::uint64_t now_ms) {
     if (!is_current_controller(raft_) || raft_.conf().joint()) return;
     drop_removed_learner();
-    if (defect_on(Defect::kVoterLeavesUnchecked) && !leaving.empty() &&
+    if (mutant_on(Defect::kVoterLeavesUnchecked) && !leaving.empty() &&
         *leaving.begin() != raft_.id() && raft_.conf().is_voter(*leaving.begin()))
         static_cast<void>(raft_.propose_conf_change(
             {.steps = {{raft::ConfChangeKind::kAddLearner, *leaving.begin()}}}));

@@ -79,14 +79,14 @@ public:
 
     // Implements the two deliberate defects that treat an existing topic as a leftover.
     CommandResult overwrite(const AddTopic& command) {
-        if (defect_on(Defect::kCreationDropsPartitions) && record_.remaining_work() == 0) {
+        if (mutant_on(Defect::kCreationDropsPartitions) && record_.remaining_work() == 0) {
             while (record_.partitions.size() > command.growth.partition_count) delete_last();
             record_.partition_count = record_.prepared_count =
                 static_cast<std::uint32_t>(record_.partitions.size());
             return finish_slice();
         }
         for (std::uint32_t i = 1;
-             i < record_.partition_count && defect_on(Defect::kRefusedCreationOverwrites); ++i)
+             i < record_.partition_count && mutant_on(Defect::kRefusedCreationOverwrites); ++i)
             partition(i).config.retention = command.config.retention;
         data_.reserved_partitions += missing_partitions(record_);
         return {.outcome = Outcome::kAlreadyExists, .topic = record_.id};
@@ -206,8 +206,8 @@ CommandResult apply_body(ClusterData& data, Index index, const AddTopic& command
     if (version_state(data).current < kClusterVersion7) return rejected(Outcome::kWrongState);
     if (!is_record_name(command.name) || !is_record_config(command.config))
         return rejected(Outcome::kInvalid);
-    if ((defect_on(Defect::kCreationDropsPartitions) ||
-         defect_on(Defect::kRefusedCreationOverwrites)) &&
+    if ((mutant_on(Defect::kCreationDropsPartitions) ||
+         mutant_on(Defect::kRefusedCreationOverwrites)) &&
         find_record(data, command.name) != nullptr)
         return TopicEditor(data, index, command.name).overwrite(command);
     if (const auto taken = data.topic_ids.find(command.name); taken != data.topic_ids.end())
@@ -273,7 +273,7 @@ CommandResult apply_body(ClusterData& data, Index index, const RemoveTopic& comm
 CommandResult apply_body(ClusterData& data, Index index, const ContinueTopic& command) {
     const Topic* const first = first_partition(data, command.topic);
     if (first == nullptr) return rejected(Outcome::kNotFound);
-    if (defect_on(Defect::kAlterLeftUnfinished)) data.topic_records[first->name].outdated_count = 0;
+    if (mutant_on(Defect::kAlterLeftUnfinished)) data.topic_records[first->name].outdated_count = 0;
     return TopicEditor(data, index, first->name).finish_slice(command.segments);
 }
 

@@ -303,7 +303,7 @@ bool FetchRound::take_records(FetchEntry& entry, PartitionRead& read) {
         return true;
     // Only the first batch may exceed max_bytes.  librdkafka rejects a response that is too large.
     if (bytes.found > 0 && batches.size_bytes > bytes.left &&
-        !defect_on(Defect::kFetchExceedsMaxBytes)) {
+        !mutant_on(Defect::kFetchExceedsMaxBytes)) {
         reached<"a batch does not fit into a fetch">();
         bytes.ready += std::exchange(bytes.left, 0);
         return false;
