@@ -64,10 +64,10 @@ void CallRouter::answer(const AddPartitionsCall& call, const Respond& done) {
 void CallRouter::answer(const HighWatermarksCall& call, const Respond& done) {
     // A call without partitions comes from a LeaderProbe.  Its client will come here next, and must
     // find the topics and the leadership that the other broker has described.
-    if (call.partitions.empty() && core_.member != nullptr)
+    if (call.partitions.empty())
         return core_.member->read_barrier(
             [this, done, alive = std::weak_ptr(core_.alive)](const Status& caught_up) {
-                if (caught_up && !alive.expired() && core_.member != nullptr)
+                if (caught_up && !alive.expired() && !core_.is_closed)
                     done(encode_answer(HighWatermarksAnswer()));
             });
     HighWatermarksAnswer led;
@@ -81,8 +81,7 @@ void CallRouter::answer(const HighWatermarksCall& call, const Respond& done) {
 
 void CallRouter::answer(const QuorumCall&, const Respond& done) {
     QuorumAnswer progress;
-    if (core_.member != nullptr)
-        progress.replicated = core_.cluster_member->metadata_facts().replicated;
+    progress.replicated = core_.cluster_member->metadata_facts().replicated;
     done(encode_answer(progress));
 }
 
@@ -115,7 +114,6 @@ void CallRouter::answer(const GetCall& call, const Respond& done) {
 }
 
 void CallRouter::answer(const ReadCall& call, const Respond& done) {
-    if (core_.member == nullptr) return done(encode_answer(ReadAnswer{.error = broker_closed()}));
     core_.member->read(call.topic, call.from, std::min(call.max_bytes, kMaxCallReadBytes),
                        [done](Result<std::vector<member::ReadBatch>> batches) {
                            ReadAnswer answer;

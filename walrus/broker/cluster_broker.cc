@@ -57,18 +57,24 @@ Result<ClusterConfigs> configs_of(const ClusterBrokerOptions& options) {
 }
 
 Result<std::unique_ptr<ClusterBroker>> ClusterBroker::open(ClusterBrokerOptions options,
-                                                           net::Loop& loop) {
+                                                           net::Loop& loop,
+                                                           member::ClusterMember& member) {
     auto configs = configs_of(options);
     if (!configs) return configs.error();
-    return std::unique_ptr<ClusterBroker>(
-        new ClusterBroker(std::move(options), loop, *std::move(configs)));
+    std::unique_ptr<ClusterBroker> broker(
+        new ClusterBroker(std::move(options), loop, member, *std::move(configs)));
+    broker->start();
+    return broker;
 }
 
-ClusterBroker::ClusterBroker(ClusterBrokerOptions options, net::Loop& loop, ClusterConfigs configs)
+ClusterBroker::ClusterBroker(ClusterBrokerOptions options, net::Loop& loop,
+                             member::ClusterMember& member, ClusterConfigs configs)
     : core_{{.options = std::move(options),
              .loop = loop,
              .configs = std::move(configs),
-             .is_main_shard = true}},
+             .member = &member,
+             .is_main_shard = true},
+            &member},
       proposer_(core_),
       offsets_(core_, transactions_),
       trims_(core_),
@@ -87,8 +93,9 @@ ClusterBroker::ClusterBroker(ClusterBrokerOptions options, net::Loop& loop, Clus
 
 ClusterBroker::~ClusterBroker() = default;
 
-void ClusterBroker::start(member::ClusterMember& member) {
-    core_.member = core_.cluster_member = &member;
+void ClusterBroker::start() {
+    member::ClusterMember& member = *core_.cluster_member;
+    member.set_watcher(*this);
     shards_.push_back(std::make_unique<ShardClient>(core_, transactions_));
     for (std::uint32_t number = 1; number <= member.shard_count(); ++number)
         shards_.push_back(std::make_unique<ShardClient>(core_, member.shard_link(number)));
@@ -107,10 +114,10 @@ void ClusterBroker::start(member::ClusterMember& member) {
 }
 
 void ClusterBroker::close() {
-    if (core_.member == nullptr) return;
+    if (core_.is_closed) return;
     core_.cluster_member->set_call_handler(
         [](cluster::NodeId, std::string_view, const std::function<void(std::string)>&) {});
-    core_.member = core_.cluster_member = nullptr;
+    core_.is_closed = true;
     if (remote_storage_ != nullptr) remote_storage_->close();
     share_groups_->sessions().close();
     transactions_.reset();
@@ -140,7 +147,7 @@ ClusterPartitionView* ClusterBroker::find_partition(cluster::TopicId id) const {
 // --- what the member tells ---
 
 void ClusterBroker::topic_changed(cluster::TopicId id) {
-    if (core_.member == nullptr) return;
+    if (core_.is_closed) return;
     const cluster::Topic* topic = core_.topic(id);
     const auto found = partitions_.find(id);
     if (found != partitions_.end()) {
@@ -197,7 +204,7 @@ void ClusterBroker::remove_partition(cluster::TopicId id) {
 }
 
 void ClusterBroker::state_replaced() {
-    if (core_.member == nullptr) return;
+    if (core_.is_closed) return;
     std::vector<cluster::TopicId> ids;
     for (const auto& [id, partition] : partitions_)
         if (core_.topic(id) == nullptr) ids.push_back(id);
@@ -205,11 +212,11 @@ void ClusterBroker::state_replaced() {
 }
 
 void ClusterBroker::space_is_gone() {
-    if (core_.member != nullptr) main_shard().space_is_gone();
+    if (!core_.is_closed) main_shard().space_is_gone();
 }
 
 void ClusterBroker::readable(const cluster::SegmentKey& key) {
-    if (core_.member != nullptr) main_shard().readable(key);
+    if (!core_.is_closed) main_shard().readable(key);
 }
 
 void ClusterBroker::metadata_applied() {
@@ -219,7 +226,7 @@ void ClusterBroker::metadata_applied() {
 }
 
 void ClusterBroker::controller_changed() {
-    if (core_.member == nullptr) return;
+    if (core_.is_closed) return;
     if (remote_storage_ != nullptr) remote_storage_->controller_changed();
     offsets_.controller_changed();
     share_groups_->coordinator().controller_changed();
@@ -281,7 +288,7 @@ bool ClusterBroker::went_lately(cluster::NodeId node) const {
 
 void ClusterBroker::time_down_brokers() {
     constexpr std::uint64_t kIntervalMs = 500;
-    if (core_.member == nullptr) return;
+    if (core_.is_closed) return;
     for (const auto& [id, node] : core_.state().data().nodes) {
         if (node.serves())
             down_since_ms_.erase(id);
@@ -293,7 +300,7 @@ void ClusterBroker::time_down_brokers() {
 
 void ClusterBroker::describe_quorum(std::function<void(const ClusterDescription&)> done) {
     ClusterDescription known = cluster();
-    if (core_.member == nullptr || known.controller < 0 || known.controller == known.self)
+    if (core_.is_closed || known.controller < 0 || known.controller == known.self)
         return done(known);
     auto on_response = [known = std::move(known),
                         done = std::move(done)](const Result<std::string>& bytes) mutable {
@@ -309,7 +316,6 @@ void ClusterBroker::describe_quorum(std::function<void(const ClusterDescription&
 
 ClusterDescription ClusterBroker::cluster() const {
     ClusterDescription cluster;
-    if (core_.member == nullptr) return cluster;
     cluster.cluster_id = cluster_id();
     cluster.self = static_cast<BrokerId>(core_.self());
     const cluster::NodeId controller = core_.member->controller();
@@ -393,7 +399,7 @@ std::vector<BrokerCounters> ClusterBroker::shard_counters() const {
 BrokerCounters ClusterBroker::counters() const {
     BrokerCounters counters;
     for (const auto& shard : shards_) add_counters(shard->counters(), counters);
-    if (core_.member != nullptr) counters.cold_fetches = core_.cluster_member->cold_reads();
+    counters.cold_fetches = core_.cluster_member->cold_reads();
     for (const auto& [name, partitions] : topics_) {
         if (partitions.count == 0) continue;
         ++counters.topics;
@@ -409,7 +415,7 @@ std::string ClusterBroker::cluster_id() const {
 }
 
 TopicUuids ClusterBroker::uuids() const {
-    return core_.member == nullptr ? TopicUuids() : TopicUuids(cluster_id());
+    return TopicUuids(cluster_id());
 }
 
 TopicUuid ClusterBroker::topic_uuid(std::string_view name) const {

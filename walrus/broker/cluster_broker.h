@@ -7,9 +7,8 @@
 // A partition is a topic of the cluster (topic_names.h), its epochs are the numbers of its
 // segments. What topics' configs mean here: cluster_configs.h.
 //
-//   auto broker = ClusterBroker::open(options, loop);
-//   auto member = ClusterMember::open(member_options, loop, transport, (*broker)->watcher());
-//   (*broker)->start(**member);
+//   auto member = ClusterMember::open(member_options, loop, transport);
+//   auto broker = ClusterBroker::open(options, loop, **member);
 //   ...
 //   (*broker)->close();       everything that waits is answered
 //   member->close();          then the member goes, then the broker
@@ -48,16 +47,14 @@ Result<ClusterConfigs> configs_of(const ClusterBrokerOptions& options);
 // Used on the event loop, which must outlive the broker.
 class ClusterBroker final : public Broker, public RecordService, private member::MemberWatcher {
 public:
-    // Fails with kInvalidArgument if a topic default in `options` is invalid.
+    // Starts serving, and becomes the watcher and the call handler of `member`.  The member must
+    // live until close(), and for as long as the broker is asked anything.  Fails with
+    // kInvalidArgument if a topic default in `options` is invalid.
     static Result<std::unique_ptr<ClusterBroker>> open(ClusterBrokerOptions options,
-                                                       net::Loop& loop);
+                                                       net::Loop& loop,
+                                                       member::ClusterMember& member);
     ~ClusterBroker() override;
 
-    // Returns the watcher to pass to ClusterMember::open().  Notifications before start() are
-    // ignored, because start() reads the whole state.
-    member::MemberWatcher& watcher() { return *this; }
-    // Starts serving and installs the call handler of `member`, which must live until close().
-    void start(member::ClusterMember& member);
     // Fails all pending and later calls with kClosed.  Does not close the member.
     void close();
 
@@ -110,7 +107,9 @@ public:
     }
 
 private:
-    ClusterBroker(ClusterBrokerOptions options, net::Loop& loop, ClusterConfigs configs);
+    ClusterBroker(ClusterBrokerOptions options, net::Loop& loop, member::ClusterMember& member,
+                  ClusterConfigs configs);
+    void start();
 
     // --- MemberWatcher ---
     void topic_changed(cluster::TopicId topic) override;
@@ -131,7 +130,6 @@ private:
     bool went_lately(cluster::NodeId node) const;
     // Updates down_since_ms_, now and periodically.
     void time_down_brokers();
-    // Only while there is a member.
     std::string cluster_id() const;
     TopicUuids uuids() const;  // Of a topic's partition 0.
 

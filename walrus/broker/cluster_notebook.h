@@ -14,20 +14,18 @@ public:
 
     // Its own registration stands behind all that was agreed on before this run.
     std::uint64_t edition() const override {
-        const cluster::Node* const self =
-            core_.member == nullptr ? nullptr : core_.state().node(core_.self());
+        const cluster::Node* const self = core_.state().node(core_.self());
         return self != nullptr && self->boot == core_.member->self().boot
                    ? core_.state().applied_index()
                    : 0;
     }
 
     std::string_view read(std::string_view name) const override {
-        return core_.member == nullptr ? std::string_view() : core_.state().note(name).text;
+        return core_.state().note(name).text;
     }
 
     std::vector<std::string> names(const std::string& prefix) const override {
         std::vector<std::string> found;
-        if (core_.member == nullptr) return found;
         const auto& notes = core_.state().data().notes;
         for (auto at = notes.lower_bound(prefix);
              at != notes.end() && at->first.starts_with(prefix); ++at)
@@ -36,11 +34,10 @@ public:
     }
 
     std::uint64_t version(std::string_view name) const override {
-        return core_.member == nullptr ? 0 : core_.state().note(name).version;
+        return core_.state().note(name).version;
     }
     std::uint64_t metadata_limit_bytes() const override {
-        return core_.member == nullptr ? UINT64_MAX
-                                       : cluster::metadata_limit_bytes(core_.state().data());
+        return cluster::metadata_limit_bytes(core_.state().data());
     }
 
     void write(std::string name, Edit edit, StatusCallback done) override {
@@ -85,7 +82,7 @@ private:
     // Repeats the barrier until it succeeds and this run of the broker is registered.
     void read_barrier_until(std::uint64_t deadline_ms, StatusCallback done) {
         constexpr std::uint64_t kBarrierRetryMs = 10;
-        if (core_.member == nullptr) return done(broker_closed());
+        if (core_.is_closed) return done(broker_closed());
         if (core_.loop.now_ms() >= deadline_ms)
             return done(Error{Errc::kTimeout,
                               "this broker cannot reach the controller, so its metadata may be "

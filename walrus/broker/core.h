@@ -52,8 +52,11 @@ struct Core {
     const ClusterBrokerOptions options;
     net::Loop& loop;
     const ClusterConfigs configs;
-    member::PartitionHost* member = nullptr;  // Null: not started yet, or closed.
+    member::PartitionHost* const member;
     const bool is_main_shard = false;
+    // A closed broker starts no work and has no partitions.  Its timers and callbacks can outlive
+    // the member, so they check this first.
+    bool is_closed = false;
     ImplicitAdds* implicit_adds = nullptr;
     // Appends that partitions hold back or pass on to their leaders, and PUTs.
     WaitingRoom::Total waiting_bytes = std::make_shared<std::atomic<std::uint64_t>>();
@@ -87,14 +90,13 @@ struct Core {
         return (options.clock == nullptr ? system_clock() : *options.clock).monotonic_ns();
     }
     // Somebody looks at the way of batches (cluster/member/trace.h).
-    bool traces() const { return member != nullptr && member->trace().is_on(); }
-    // Only while there is a member.
+    bool traces() const { return !is_closed && member->trace().is_on(); }
     const cluster::ClusterState& state() const { return member->state(); }
     const cluster::Topic* topic(cluster::TopicId id) const {
-        return member == nullptr ? nullptr : state().topic(id);
+        return is_closed ? nullptr : state().topic(id);
     }
     const cluster::Topic* find(std::string_view name, std::int32_t partition) const {
-        if (member == nullptr) return nullptr;
+        if (is_closed) return nullptr;
         if (partition == 0) return state().find_topic(name);
         return state().find_topic(cluster_topic_name(name, partition));
     }
@@ -118,7 +120,7 @@ struct Core {
     // Checks that this broker leads a partition of the topic `name`.  `partition` is null if it has
     // been deleted.  Fails with kClosed, kNotFound or kNotLeader.
     Status leadership(const cluster::Topic* partition, std::string_view name) const {
-        if (member == nullptr) return broker_closed();
+        if (is_closed) return broker_closed();
         if (partition == nullptr) return no_topic(name);
         return leads(*partition) ? Status() : not_leader(name);
     }
@@ -134,13 +136,12 @@ struct Core {
 
 // The state of the main shard, together with the parts that exist only on the main loop.
 struct MainCore : Core {
-    member::ClusterMember* cluster_member = nullptr;  // It is the same object as `member`.
-    std::vector<ShardClient*> shards = {};            // The first is the main shard.
+    member::ClusterMember* const cluster_member;  // It is the same object as `member`.
+    std::vector<ShardClient*> shards = {};        // The first is the main shard.
     TrimQueue* trims = nullptr;
     GroupOperations* group_operations = nullptr;
     RemoteStorage* remote_storage = nullptr;  // It is null without an object store.
 
-    // Requires a member.
     ShardClient& shard_of(cluster::TopicId id) const {
         WALRUS_ASSERT(!loop.is_foreign());
         return *shards[cluster_member->shard_of(id)];

@@ -8,7 +8,7 @@
 namespace walrus::broker {
 
 void LeaderProbe::confirm(std::set<BrokerId> leaders, std::function<void(bool)> done) {
-    if (core_.member == nullptr) return done(false);
+    if (core_.is_closed) return done(false);
     leaders.insert(static_cast<BrokerId>(core_.self()));
     queued_.push_back({std::move(leaders), std::move(done)});
     begin_round();
@@ -18,7 +18,7 @@ void LeaderProbe::begin_round() {
     constexpr std::uint64_t kProbeTimeoutMs = 25;
     if (!running_.empty() || queued_.empty()) return;
     running_ = std::exchange(queued_, {});
-    if (core_.member == nullptr) return end_round();
+    if (core_.is_closed) return end_round();
     std::set<BrokerId> asked;
     for (const Request& request : running_)
         asked.insert(request.leaders.begin(), request.leaders.end());

@@ -24,7 +24,7 @@ Proposer::~Proposer() {
 }
 
 void Proposer::propose(Make make, Done done) {
-    if (core_.member == nullptr) return done(broker_closed());
+    if (core_.is_closed) return done(broker_closed());
     const std::uint64_t number = ++last_;
     jobs_.emplace(number, Job{std::move(make), std::move(done),
                               core_.loop.now_ms() + core_.options.patience_ms});
@@ -32,7 +32,7 @@ void Proposer::propose(Make make, Done done) {
 }
 
 void Proposer::propose_at_most_once(Make make, Done done) {
-    if (core_.member == nullptr) return done(broker_closed());
+    if (core_.is_closed) return done(broker_closed());
     jobs_.emplace(++last_, Job{.make = std::move(make),
                                .done = std::move(done),
                                .deadline_ms = core_.loop.now_ms() + core_.options.patience_ms,
@@ -42,7 +42,7 @@ void Proposer::propose_at_most_once(Make make, Done done) {
 
 void Proposer::attempt(std::uint64_t number) {
     const auto job = jobs_.find(number);
-    if (job == jobs_.end() || core_.member == nullptr) return;
+    if (job == jobs_.end() || core_.is_closed) return;
     auto command = job->second.make();
     if (!command) return on_result(number, std::move(command).error());
     core_.member->propose(*std::move(command),

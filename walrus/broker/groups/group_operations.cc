@@ -35,7 +35,7 @@ GroupOperations::GroupOperations(MainCore& core, Planner planner)
 
 void GroupOperations::run(const std::string& group, const GroupOperation& operation, bool is_atomic,
                           StatusCallback done) {
-    if (core_.member == nullptr) return done(broker_closed());
+    if (core_.is_closed) return done(broker_closed());
     if (is_running(group))
         return done(Error{
             Errc::kBusy,
@@ -80,7 +80,7 @@ void GroupOperations::start(Running operation) {
 
 void GroupOperations::run_step(const std::weak_ptr<Running>& weak) {
     const std::shared_ptr<Running> operation = weak.lock();
-    if (operation == nullptr || core_.member == nullptr) return;
+    if (operation == nullptr || core_.is_closed) return;
     const auto step = operation->steps.front();  // A step that ends immediately leaves the queue.
     step([this, weak](const Status& status) {
         if (const auto current = weak.lock()) on_step(current, status);

@@ -71,7 +71,7 @@ std::string KeptGroups::chunk_prefix(std::string_view group) const {
 }
 
 void KeptGroups::keep(std::string_view group, std::string image, StatusCallback done) {
-    if (core_.member == nullptr) return done(broker_closed());
+    if (core_.is_closed) return done(broker_closed());
     if (group.size() > cluster::kMaxNameBytes)
         return done(Error{
             Errc::kInvalidArgument,
@@ -87,7 +87,7 @@ void KeptGroups::keep(std::string_view group, std::string image, StatusCallback 
 }
 
 void KeptGroups::append(std::string_view group, std::string_view bytes, StatusCallback done) {
-    if (core_.member == nullptr) return done(broker_closed());
+    if (core_.is_closed) return done(broker_closed());
     enqueue(group, {.bytes = std::string(bytes), .done = {std::move(done)}});
 }
 
@@ -148,7 +148,7 @@ void KeptGroups::send(const std::string& group) {
     auto on_result = [this, group, is_last,
                       writes_entry](const Result<cluster::CommandResult>& result) {
         const auto found = writes_.find(group);
-        if (found == writes_.end() || core_.member == nullptr) return;
+        if (found == writes_.end() || core_.is_closed) return;
         if (found->second.is_fenced) return finish(group, coordinator_has_moved(group));
         if (is_last || !result || !result->applied())
             return finish(group, persist_status(group, result));
@@ -193,7 +193,6 @@ void KeptGroups::finish(const std::string& group, const Status& status) {
 }
 
 std::string KeptGroups::find(std::string_view group) const {
-    if (core_.member == nullptr) return {};
     // A group that was loaded during its deletion would stay in memory afterwards.
     if (const auto found = writes_.find(std::string(group)); found != writes_.end()) {
         const Writes& writes = found->second;
@@ -214,7 +213,6 @@ std::string KeptGroups::find(std::string_view group) const {
 }
 
 std::optional<std::string> KeptGroups::group_after(std::string_view after) const {
-    if (core_.member == nullptr) return std::nullopt;
     const auto& notes = core_.state().data().notes;
     const auto next = notes.upper_bound(entry_name(after));
     if (next == notes.end() || !next->first.starts_with(entries_)) return std::nullopt;

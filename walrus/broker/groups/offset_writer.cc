@@ -104,7 +104,7 @@ Status OffsetWriter::check_memory(const cluster::GroupOffsetChanges& changes) {
 }
 
 void OffsetWriter::flush() {
-    if (is_in_flight_ || queued_.empty() || core_.member == nullptr) return;
+    if (is_in_flight_ || queued_.empty() || core_.is_closed) return;
     limit_bytes_ = cluster::metadata_limit_bytes(core_.state().data());
     cluster::ChangeOffsets command;
     Completions completions;

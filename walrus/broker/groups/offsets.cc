@@ -76,7 +76,7 @@ ClusterOffsets::~ClusterOffsets() {
 
 void ClusterOffsets::commit(std::string_view group, std::vector<OffsetCommit> offsets,
                             StatusCallback done) {
-    if (core_.member == nullptr) return done(broker_closed());
+    if (core_.is_closed) return done(broker_closed());
     if (group.size() > cluster::kMaxNameBytes)
         return done(
             Error{Errc::kInvalidArgument,
@@ -133,7 +133,7 @@ void ClusterOffsets::commit(std::string_view group, std::vector<OffsetCommit> of
 }
 
 void ClusterOffsets::flush() {
-    if (flushing_ || waiting_.empty() || core_.member == nullptr) return;
+    if (flushing_ || waiting_.empty() || core_.is_closed) return;
     cluster::CommitCursors command;
     std::vector<Part> parts;
     std::size_t bytes = 0;
@@ -191,7 +191,7 @@ void ClusterOffsets::on_flushed(std::vector<Part> parts,
 
 void ClusterOffsets::acquire(std::string_view group, std::string_view topic, std::int32_t partition,
                              StatusCallback done) {
-    if (core_.member == nullptr) return done(broker_closed());
+    if (core_.is_closed) return done(broker_closed());
     const cluster::Topic* found = core_.find(topic, partition);
     if (found == nullptr) return done(no_topic(topic));
     cluster::AcquireCursor command{
@@ -224,7 +224,7 @@ void ClusterOffsets::forget_group(std::string_view group, StatusCallback done) {
 
 void ClusterOffsets::forget_offsets(std::string_view group, std::vector<TopicPartition> places,
                                     StatusCallback done) {
-    if (core_.member == nullptr) return done(broker_closed());
+    if (core_.is_closed) return done(broker_closed());
     const std::string name(group);
     std::vector<cluster::TopicId> partitions;
     for (const TopicPartition& place : places)
@@ -267,7 +267,7 @@ GroupSteps ClusterOffsets::plan(const std::string& group, const GroupOperation& 
 void ClusterOffsets::expire_offsets(std::string_view group,
                                     const std::vector<TopicPartition>& places,
                                     std::function<void(const Result<std::size_t>&)> done) {
-    if (core_.member == nullptr) return done(broker_closed());
+    if (core_.is_closed) return done(broker_closed());
     if (is_shared(group) || transactions_.is_loading() || operations_.is_running(group))
         return done(Error{Errc::kBusy, "cannot expire offsets: the coordinator is not ready"});
     cluster::GroupOffsetChanges changes{.group = std::string(group),
@@ -327,7 +327,6 @@ std::optional<CommittedOffset> ClusterOffsets::committed(std::string_view group,
 
 const std::vector<cluster::TopicId>& ClusterOffsets::partitions_of(std::string_view group) const {
     static const std::vector<cluster::TopicId> kNone;
-    if (core_.member == nullptr) return kNone;
     const cluster::GroupIndex::Groups& groups = core_.state().data().group_index.groups();
     const auto found = groups.find(group);
     return found == groups.end() ? kNone : found->second.partitions;
@@ -369,27 +368,24 @@ bool ClusterOffsets::has_offsets(std::string_view group) const {
 }
 
 std::uint64_t ClusterOffsets::offset_count() const {
-    return core_.member == nullptr ? 0 : core_.state().data().group_index.offset_count();
+    return core_.state().data().group_index.offset_count();
 }
 
 std::vector<std::string> ClusterOffsets::groups() const {
     std::vector<std::string> names;
-    if (core_.member == nullptr) return names;
     for (const auto& [name, entry] : core_.state().data().group_index.groups())
         if (has_offsets(name)) names.push_back(name);
     return names;
 }
 
 std::optional<std::string> ClusterOffsets::group_after(std::string_view after) const {
-    if (core_.member == nullptr) return std::nullopt;
     std::optional<std::string> first = kept_.group_after(after);
     lower_to_next_key(first, core_.state().data().group_index.groups(), after);
     return first;
 }
 
 bool ClusterOffsets::expires_by_default() const {
-    return core_.member != nullptr &&
-           cluster::cluster_origin(core_.state().data()) >= kFirstOriginWithExpiry;
+    return cluster::cluster_origin(core_.state().data()) >= kFirstOriginWithExpiry;
 }
 
 bool ClusterOffsets::has_pending_offsets(std::string_view group) const {
@@ -399,7 +395,7 @@ bool ClusterOffsets::has_pending_offsets(std::string_view group) const {
 // --- coordinating ---
 
 Status ClusterOffsets::coordinates() const {
-    if (core_.member == nullptr) return broker_closed();
+    if (core_.is_closed) return broker_closed();
     if (core_.member->controller() != core_.self())
         return Error{Errc::kNotLeader, "this broker is not the group coordinator"};
     if (!loaded_)
@@ -414,13 +410,13 @@ void ClusterOffsets::controller_changed() {
     kept_.controller_changed();
     // A commit that was proposed later could replace what the next coordinator has committed.
     writer_.fail_queued({Errc::kFenced, "cannot change offsets: the coordinator has changed"});
-    if (core_.member != nullptr && core_.member->controller() == core_.self()) load();
+    if (!core_.is_closed && core_.member->controller() == core_.self()) load();
 }
 
 // Offsets that an earlier coordinator committed must be known here before any is told.
 void ClusterOffsets::load() {
     core_.member->read_barrier([this, reign = reign_](const Status& status) {
-        if (reign != reign_ || core_.member == nullptr) return;
+        if (reign != reign_ || core_.is_closed) return;
         if (status) {
             loaded_ = true;
             return operations_.resume();
@@ -428,7 +424,7 @@ void ClusterOffsets::load() {
         core_.loop.cancel(retry_);
         retry_ = core_.loop.after_ms(kLoadRetryMs, [this, reign] {
             retry_ = 0;
-            if (reign == reign_ && core_.member != nullptr) load();
+            if (reign == reign_ && !core_.is_closed) load();
         });
     });
 }

@@ -29,7 +29,7 @@ void OffsetsFeed::wait() {
 
 void OffsetsFeed::look() {
     const auto partition = partition_.lock();
-    if (partition == nullptr || core_.member == nullptr) return;
+    if (partition == nullptr || core_.is_closed) return;
     if (is_forgetting_ || !partition->is_led_here()) return forget();
     const cluster::GroupIndex::Groups& groups = core_.state().data().group_index.groups();
     auto current = groups.upper_bound(group_);

@@ -24,7 +24,7 @@ std::map<cluster::TopicId, LeaderEnd> open_ends(ShardBroker& shard,
     const Core& core = shard.core();
     for (const cluster::SegmentKey& key : segments) {
         const cluster::Topic* const partition = core.topic(key.topic);
-        if (core.member == nullptr) break;
+        if (core.is_closed) break;
         // The shard's metadata can be older or newer than that of the main loop.
         const cluster::Segment* const segment =
             partition == nullptr ? nullptr : partition->segment(key.segment);
@@ -102,13 +102,12 @@ struct EndReader::Query {
 
 void EndReader::open(MainCore& core, FindPartition find,
                      std::function<void(std::shared_ptr<EndReader>)> done) {
-    if (core.member == nullptr || core.member->controller() == cluster::kNobody)
-        return done(nullptr);
+    if (core.is_closed || core.member->controller() == cluster::kNobody) return done(nullptr);
     const auto pending = std::make_shared<decltype(done)>(std::move(done));
     const auto finish = [&core, find = std::move(find), pending,
                          alive = std::weak_ptr(core.alive)](bool is_current) {
         if (!*pending || alive.expired()) return;
-        const bool can_read = is_current && core.member != nullptr;
+        const bool can_read = is_current && !core.is_closed;
         std::exchange(*pending,
                       nullptr)(can_read ? std::make_shared<EndReader>(core, find) : nullptr);
     };
@@ -184,7 +183,7 @@ void EndReader::ask(const std::shared_ptr<Query>& query, const cluster::LeaderId
 // heard of has no records yet, and the metadata has the end of one that it has sealed since.
 void serve_partition_ends(MainCore& core, const FindPartition& find, const PartitionEndsCall& call,
                           std::function<void(PartitionEndsAnswer)> done) {
-    if (core.member == nullptr || core.member->self().boot != call.boot) return done({});
+    if (core.is_closed || core.member->self().boot != call.boot) return done({});
     const auto response = std::make_shared<EndsResponse>(EndsResponse{std::move(done)});
     std::map<std::uint32_t, std::vector<cluster::SegmentKey>> by_shard;
     for (const cluster::SegmentKey& key : call.segments) {

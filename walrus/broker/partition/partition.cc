@@ -65,7 +65,7 @@ std::int32_t ClusterPartition::client_epoch() const {
 
 const records::TransactionLedger* ClusterPartition::ledger() const {
     const cluster::ProducerTable* const table =
-        core_.member == nullptr ? nullptr : core_.member->producers(place_.topic);
+        core_.is_closed ? nullptr : core_.member->producers(place_.topic);
     return table == nullptr ? nullptr : &table->transactions();
 }
 
@@ -74,7 +74,7 @@ void ClusterPartition::changed() {
     const bool led = std::exchange(led_, found != nullptr && core_.leads(*found));
     local_start_ = found == nullptr ? Offset() : found->first().base;
     reader_.note_metadata(led != led_);
-    if (core_.member != nullptr) appender_.note_metadata(found, led, led_);
+    if (!core_.is_closed) appender_.note_metadata(found, led, led_);
     publish_offsets();
     watches_.notify(true);
 }

@@ -264,7 +264,7 @@ void PartitionAppender::complete(Append&& append, const AppendResult& result) {
     constexpr int kReadAttempts = 40;
     // Clients recover from an expired transactional id, but not from an invalid state.
     const bool has_expired = result.outcome == AppendOutcome::kNotInTransaction &&
-                             append.may_forward && core_.member != nullptr &&
+                             append.may_forward && !core_.is_closed &&
                              transaction_of(*core_.member, append.batch.producer.id).producer == 0;
     if (has_expired) return answer(append, {.outcome = AppendOutcome::kInvalidProducerIdMapping});
     const bool is_stored =
@@ -463,7 +463,7 @@ void PartitionAppender::on_forwarded(std::uint64_t ticket, const AppendResult& r
     // The other broker is not the leader, or does not know it yet.  It has appended nothing.
     const bool elsewhere = result.outcome == AppendOutcome::kFailed && !result.status &&
                            result.status.error().code == Errc::kNotLeader;
-    if (elsewhere && core_.member != nullptr) return hold_back(std::move(append));
+    if (elsewhere && !core_.is_closed) return hold_back(std::move(append));
     complete(std::move(append), result);
 }
 
@@ -487,7 +487,7 @@ void PartitionAppender::hold_back(Append&& append) {
 void PartitionAppender::release() {
     if (releasing_) return;
     releasing_ = true;
-    while (!held_.empty() && !is_recompressing_ && core_.member != nullptr) {
+    while (!held_.empty() && !is_recompressing_ && !core_.is_closed) {
         auto first = held_.extract(held_.begin());
         const std::uint64_t number = first.key();
         core_.room.remove(first.mapped().batch.data.size());

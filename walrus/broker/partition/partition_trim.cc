@@ -9,13 +9,13 @@
 namespace walrus::broker {
 
 void TrimQueue::add(const cluster::TopicTrim& trim, StatusCallback done) {
-    if (core_.member == nullptr) return done(broker_closed());
+    if (core_.is_closed) return done(broker_closed());
     waiting_.push_back({trim, std::move(done)});
     flush();
 }
 
 void TrimQueue::flush() {
-    if (flushing_ || waiting_.empty() || core_.member == nullptr) return;
+    if (flushing_ || waiting_.empty() || core_.is_closed) return;
     const auto count =
         static_cast<std::ptrdiff_t>(std::min(waiting_.size(), cluster::kMaxTrimsPerCommand));
     std::vector<Trim> taken(std::make_move_iterator(waiting_.begin()),

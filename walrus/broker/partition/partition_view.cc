@@ -167,7 +167,7 @@ void ClusterPartitionView::trim(Offset offset, cluster::Index config_version, St
 void ClusterPartitionView::run_on_shard(ShardWork work, std::function<void()> done) {
     if (in_main_shard_ != nullptr) return work(*in_main_shard_, done);
     // Once the broker is closed, the main shard's stand-in for unknown partitions fails the call.
-    ShardClient& shard = core_.member == nullptr ? *core_.shards.front() : shard_;
+    ShardClient& shard = core_.is_closed ? *core_.shards.front() : shard_;
     shard.request<bool>(
         [done = std::move(done)](bool) { done(); },
         [id = place_.topic, work = std::move(work)](ShardBroker& broker, const auto& reply) {

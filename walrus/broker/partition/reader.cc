@@ -62,7 +62,7 @@ void on_read(const JourneyPtr& journey, Result<Batches> batches) {
 // After LocalReads::enter().
 void read_here(const JourneyPtr& journey) {
     Core& core = journey->core;
-    if (core.member == nullptr) {
+    if (core.is_closed) {
         core.reads.leave();
         return journey->done(broker_closed());
     }
@@ -84,7 +84,7 @@ Result<Batches> read_answer(const Result<std::string>& bytes) {
 
 void try_next(const JourneyPtr& journey) {
     Core& core = journey->core;
-    if (core.member == nullptr) return journey->done(broker_closed());
+    if (core.is_closed) return journey->done(broker_closed());
     if (journey->holders.empty()) {
         const cluster::Topic* const topic = core.topic(journey->reading.topic);
         const Offset from = journey->reading.from;

@@ -215,7 +215,7 @@ void ExtentCache::fail(Entry& entry, Error error) {
     const bool is_damage = broker::is_damage(error);
     auto conclude = [this, &entry, is_damage, error = std::move(error),
                      alive = std::weak_ptr(core_.alive)](const Status& caught_up) {
-        if (alive.expired() || core_.member == nullptr) return;
+        if (alive.expired() || core_.is_closed) return;
         --entry.downloads;
         entry.failed_ms = core_.loop.now_ms();
         entry.error = Error{Errc::kIo, error.message};

@@ -38,7 +38,11 @@ protected:
     testing::MemoryObjectStore::Objects objects_;
     testing::MemoryObjectStore store_{objects_};
     testing::ManualLoop loop_;
-    Core core_{.options = options(), .loop = loop_, .configs = configs_of(options()).value()};
+    Core core_{.options = options(),
+               .loop = loop_,
+               .configs = configs_of(options()).value(),
+               .member = nullptr,
+               .is_closed = true};
     ExtentCache cache_{core_, [](cluster::TopicId) {}};
 };
 

@@ -145,7 +145,7 @@ Status read_back(RemoteContext& remote, cluster::TopicId topic, const cluster::E
 }
 
 void list_damage(Core& core, const std::vector<PartitionExtent>& extents) {
-    if (core.member == nullptr || core.options.remote->options().is_read_only) return;
+    if (core.is_closed || core.options.remote->options().is_read_only) return;
     std::string text = core.state().note(kDamageNote).text;
     std::ptrdiff_t count = std::ranges::count(text, '\n');
     for (auto each = extents.begin(); each != extents.end() && count < kMaxListedDamage; ++each) {
@@ -160,10 +160,10 @@ void list_damage(Core& core, const std::vector<PartitionExtent>& extents) {
 // With old metadata, an object that was rightly deleted would look lost.
 void report_damage(Core& core, const std::vector<PartitionExtent>& extents,
                    std::function<void()> then) {
-    if (core.member == nullptr) return;
+    if (core.is_closed) return;
     core.member->read_barrier([&core, extents, then = std::move(then),
                                alive = std::weak_ptr(core.alive)](const Status& caught_up) {
-        if (alive.expired() || core.member == nullptr) return;
+        if (alive.expired() || core.is_closed) return;
         if (caught_up) replace_or_list(core, extents);
         then();
     });

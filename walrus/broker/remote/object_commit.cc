@@ -30,7 +30,7 @@ public:
 private:
     using Applied = Result<cluster::CommandResult>;
 
-    bool is_closed() const { return alive_.expired() || core_.member == nullptr; }
+    bool is_closed() const { return alive_.expired() || core_.is_closed; }
 
     void upload(const Applied& reserved) {
         if (!reserved) return done_(reserved.error());

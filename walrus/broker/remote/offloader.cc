@@ -23,7 +23,7 @@ void Offloader::end_pass() {
 
 void Offloader::resume(std::optional<BucketClaim> claim) {
     claim_ = claim;
-    while (claim_ && core_.member != nullptr && !queued_.empty() &&
+    while (claim_ && !core_.is_closed && !queued_.empty() &&
            running_jobs_ < remote_.options().parallel_uploads) {
         ++running_jobs_;
         jobs_.run([&remote = remote_, claim,

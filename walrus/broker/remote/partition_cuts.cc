@@ -43,7 +43,7 @@ Cuts cut_own_partitions(const Core& core, const std::vector<cluster::SegmentKey>
 }  // namespace
 
 void cut_partitions(MainCore& core, const CutCall& call, std::function<void(Cuts)> done) {
-    if (core.member == nullptr || call.partitions.empty()) return done({});
+    if (core.is_closed || call.partitions.empty()) return done({});
     std::map<std::uint32_t, std::vector<cluster::SegmentKey>> by_shard;
     for (const cluster::SegmentKey& asked : call.partitions)
         by_shard[core.cluster_member->shard_of(asked.topic)].push_back(asked);

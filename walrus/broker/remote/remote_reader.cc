@@ -177,7 +177,7 @@ void RemoteReader::read(Reading reading, member::ReadCallback done) {
     if (has_block_with(*entry, reading.from)) return done(take(*entry, reading, remote_end));
     if (cache_.is_backing_off(*entry)) return done(*entry->error);
     auto retry = [&core = core_, reading, done = std::move(done)] {
-        core.member == nullptr ? done(broker_closed()) : read_batches(core, reading, done);
+        core.is_closed ? done(broker_closed()) : read_batches(core, reading, done);
     };
     waiters_[reading.topic].push_back({std::move(reading.reader), std::move(retry)});
 }
@@ -244,7 +244,7 @@ std::vector<records::AbortedRange> RemoteReader::aborted_in(const ExtentCache::E
 
 void RemoteReader::find_time(cluster::TopicId topic, Offset from, std::int64_t timestamp_ms,
                              OffsetCallback done) {
-    if (core_.member == nullptr) return done(broker_closed());
+    if (core_.is_closed) return done(broker_closed());
     const cluster::Topic* const partition = core_.topic(topic);
     if (partition == nullptr || !partition->is_remote(from)) return done(from);
     const Offset remote_end = partition->first().base;
@@ -295,7 +295,7 @@ void RemoteReader::schedule_sweep() {
     if (std::exchange(is_sweep_scheduled_, true)) return;
     const auto sweep = [this] {
         is_sweep_scheduled_ = false;
-        if (core_.member == nullptr) return;
+        if (core_.is_closed) return;
         std::vector<cluster::TopicId> waiting;
         waiting.reserve(waiters_.size() + prepared_.size());
         for (const auto& [topic, waiters] : waiters_) waiting.push_back(topic);

@@ -82,7 +82,7 @@ std::optional<BucketClaim> RemoteStorage::own_claim() const {
 }
 
 void RemoteStorage::tick() {
-    if (core_.member == nullptr) return;
+    if (core_.is_closed) return;
     core_.later([this] { tick(); }, std::min(kRemoteTickMs, remote_.options().check_interval_ms));
     // Until this run is registered, the broker is replaying old metadata.
     const cluster::Node* const self = core_.state().node(core_.self());
@@ -196,7 +196,7 @@ void RemoteStorage::commit_note(cluster::Note note, const StatusCallback& done) 
         cluster::SetNotes{{std::move(note)}}, [this, done, alive = std::weak_ptr(core_.alive)](
                                                   const Result<cluster::CommandResult>& result) {
             if (!result) return done(result.error());
-            if (alive.expired() || core_.member == nullptr) return done(broker_closed());
+            if (alive.expired() || core_.is_closed) return done(broker_closed());
             done(result->applied() ? Status() : command_error("metadata update", result->outcome));
         });
 }
@@ -234,7 +234,7 @@ void RemoteStorage::on_checkpoint(const Status& status) {
     // A leader change or a commit can void an attempt, and the next one usually succeeds.
     const bool is_usual = !status && status.error().code == Errc::kBusy && backoff_ms_ < 2'000;
     if (!is_usual) remote_.report("checkpoint", status, core_.loop.now_ms());
-    if (core_.member == nullptr) return;
+    if (core_.is_closed) return;
     release_pin();
     if (!status) return publish_failure(status.error());
     if (const RemoteStatus now = this->status(); now.incomplete_partitions > 0)
@@ -262,7 +262,7 @@ void RemoteStorage::serve(const CutCall& call, std::function<void(std::string)> 
     uploader_.begin_cut();
     cut_partitions(core_, call,
                    [this, respond = std::move(respond)](std::vector<PartitionCut> cuts) {
-                       if (core_.member == nullptr) return;
+                       if (core_.is_closed) return;
                        for (const PartitionCut& cut : cuts)
                            uploader_.set_goal(cut.topic, {cut.stable, cut.end});
                        respond(encode_answer(CutAnswer{.cuts = std::move(cuts)}));
@@ -345,7 +345,7 @@ void RemoteStorage::reinitialize(const StatusCallback& done) {
     auto on_forgotten = [this, &store, claim = *claim, done, alive = std::weak_ptr(core_.alive)](
                             const Result<cluster::CommandResult>& result) {
         if (!result) return done(result.error());
-        if (alive.expired() || core_.member == nullptr) return done(broker_closed());
+        if (alive.expired() || core_.is_closed) return done(broker_closed());
         // What remains is remote history, which the new location lacks.
         std::vector<PartitionExtent> lost;
         for (const auto& [id, log] : core_.state().data().remote_logs)

@@ -153,7 +153,7 @@ Status check_topic_objects(RemoteContext& remote, const StoredTopic& stored,
 void await_visible(Core& core, cluster::TopicId id, RestoredTopic summary,
                    RestoredTopicCallback done) {
     constexpr std::uint64_t kVisibilityPollMs = 20;
-    if (core.member == nullptr) return done(broker_closed());
+    if (core.is_closed) return done(broker_closed());
     const cluster::ClusterData& data = core.state().data();
     if (data.topic_restores.contains(id))
         return core.later([&core, id, summary = std::move(summary),
@@ -223,7 +223,7 @@ void restore_topic(Core& core, TopicAdmin& admin, member::Jobs& jobs, const Buck
         core.member->read_barrier(
             [&core, &admin, request, respond, alive = std::weak_ptr(core.alive),
              found = std::make_shared<FoundTopic>(*std::move(found))](const Status& caught_up) {
-                if (alive.expired() || core.member == nullptr) return respond(broker_closed());
+                if (alive.expired() || core.is_closed) return respond(broker_closed());
                 caught_up ? create_restored(core, admin, request, *found, respond)
                           : respond(caught_up.error());
             });

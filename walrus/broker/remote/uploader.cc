@@ -153,7 +153,7 @@ void Uploader::update_compaction_hold() {
 
 void Uploader::continue_pass() {
     constexpr std::size_t kPartitionsPerVisit = 1'000;
-    if (core_.member == nullptr) return;
+    if (core_.is_closed) return;
     const auto& topics = core_.state().data().topics;
     auto at = topics.lower_bound(*pass_next_);
     for (std::size_t i = 0; i < kPartitionsPerVisit && at != topics.end(); ++i, ++at)
@@ -183,7 +183,7 @@ void Uploader::visit(const cluster::Topic& topic) {
          !allows_uploads(core_.configs, topic.config)) &&
         !goals_.contains(topic.id) && lost_ranges_end(data, topic) == Offset())
         core_.later([this, id = topic.id] {
-            if (core_.member != nullptr)
+            if (!core_.is_closed)
                 core_.member->propose(cluster::ForgetExtents{.from = {{id, Offset()}}},
                                       [](const auto&) {});
         });
@@ -233,7 +233,7 @@ void Uploader::apply_local_retention(const LedPartition& partition, const Tierin
     command.first_kept = open.number;
     core_.shard_of(topic.id).request<std::string>(
         [this, command](std::string state) mutable {
-            if (state.empty() || core_.member == nullptr) return;
+            if (state.empty() || core_.is_closed) return;
             command.producer_state = std::move(state);
             offloader_.add(command);
             if (!pass_next_) offloader_.resume(claim_);
@@ -262,7 +262,7 @@ bool Uploader::is_owner() {
 // The queue waits for the end of a pass, so that the small segments of all partitions share
 // objects.
 void Uploader::resume() {
-    if (core_.member == nullptr || !claim_ || pass_next_ || running_cuts_ > 0 ||
+    if (core_.is_closed || !claim_ || pass_next_ || running_cuts_ > 0 ||
         core_.loop.now_ms() < retry_at_ms_)
         return;
     if (queued_.empty()) {

@@ -16,7 +16,7 @@ ShardBroker::ShardBroker(Core& core, TransactionCoordinator* coordinator)
 }
 
 void ShardBroker::close() {
-    core_.member = nullptr;
+    core_.is_closed = true;
     compactor_.close();
     core_.reads.close();
     core_.compressions.stop();
@@ -58,7 +58,7 @@ ClusterPartition& ShardBroker::add_partition(PartitionPlace place,
 void ShardBroker::topic_changed(cluster::TopicId id) {
     constexpr std::uint64_t kFreeDeletedMs = 1'000;
     const auto found = partitions_.find(id);
-    if (found == partitions_.end() || core_.member == nullptr) return;
+    if (found == partitions_.end() || core_.is_closed) return;
     found->second.partition->changed();
     if (core_.topic(id) != nullptr) return publish_until_stable(id);
     core_.fine_times.erase(id);
@@ -94,7 +94,7 @@ void ShardBroker::publish_until_stable(cluster::TopicId id) {
         return;
     const auto recheck = [this, id] {
         const auto found = partitions_.find(id);
-        if (found == partitions_.end() || core_.member == nullptr) return;
+        if (found == partitions_.end() || core_.is_closed) return;
         found->second.awaits_producers = false;
         publish_until_stable(id);
     };

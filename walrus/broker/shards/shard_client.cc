@@ -25,7 +25,7 @@ public:
         slot_ = this;
     }
     ~SeparateShard() override {
-        if (member != nullptr) close();
+        if (!is_closed) close();
         slot_ = nullptr;
     }
 

@@ -42,7 +42,7 @@ struct ShareContext {
     std::uint64_t cached_bytes = 0;
     net::Seldom log_limiter = {};
 
-    bool is_open() const { return core.member != nullptr; }
+    bool is_open() const { return !core.is_closed; }
     const ShareOptions& options() const { return core.options.share; }
     // These need is_open().
     ShareConfig config_of(std::string_view group) const;

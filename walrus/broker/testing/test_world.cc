@@ -94,12 +94,10 @@ void World::start(cluster::NodeId id) {
         };
         options.remote = std::make_shared<RemoteContext>(options.remote->store(), remote);
     }
-    node.broker = *ClusterBroker::open(options, loop_);
-    auto opened =
-        member::ClusterMember::open(node.options, loop_, *node.transport, node.broker->watcher());
+    auto opened = member::ClusterMember::open(node.options, loop_, *node.transport);
     WALRUS_ASSERT(opened.has_value());
     node.member = *std::move(opened);
-    node.broker->start(*node.member);
+    node.broker = *ClusterBroker::open(options, loop_, *node.member);
 }
 
 void World::copy_disks_from(const World& original) {

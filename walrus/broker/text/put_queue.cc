@@ -66,7 +66,7 @@ void PutQueue::changed() {
 void PutQueue::pump() {
     if (pumping_) return;
     pumping_ = true;
-    while (core_.member != nullptr) {
+    while (!core_.is_closed) {
         if (!flight_ && !make_flight()) break;
         if (flight_->sent_to == cluster::kNobody) send();
         if (flight_) break;

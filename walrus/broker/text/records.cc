@@ -49,11 +49,11 @@ const cluster::Topic* ClusterRecords::find(std::string_view name) const {
 }
 
 void ClusterRecords::with_topic(std::string_view name, Known done) {
-    if (core_.member == nullptr) return done(broker_closed());
+    if (core_.is_closed) return done(broker_closed());
     if (const cluster::Topic* topic = find(name)) return done(topic->id);
     core_.member->read_barrier(
         [this, name = std::string(name), done = std::move(done)](const Status& status) {
-            if (core_.member == nullptr) return done(broker_closed());
+            if (core_.is_closed) return done(broker_closed());
             const cluster::Topic* topic = find(name);
             if (topic != nullptr) return done(topic->id);
             if (status) return done(no_topic(name));
@@ -68,7 +68,7 @@ void ClusterRecords::with_topic(std::string_view name, Known done) {
 
 void ClusterRecords::put(std::string_view topic, Bytes value, StatusCallback done) {
     // The usual case allocates nothing for a topic that is known.
-    const cluster::Topic* known = core_.member == nullptr ? nullptr : find(topic);
+    const cluster::Topic* known = core_.is_closed ? nullptr : find(topic);
     PutQueue* queue = known == nullptr ? nullptr : queue_of(known->id);
     if (queue != nullptr) return queue->put(value, std::move(done));
     with_topic(topic, [this, value = std::string(as_text(value)),
@@ -94,7 +94,7 @@ PutQueue* ClusterRecords::queue_of(cluster::TopicId topic) {
 
 void ClusterRecords::give_producer(bool fresh,
                                    std::function<void(Result<cluster::ProducerId>)> done) {
-    if (core_.member == nullptr) return done(broker_closed());
+    if (core_.is_closed) return done(broker_closed());
     if (!fresh && producer_ != 0) return done(producer_);
     core_.member->propose(
         cluster::InitProducer{},
@@ -125,7 +125,7 @@ void ClusterRecords::get(std::string_view topic, RecordCallback done) {
 }
 
 void ClusterRecords::try_get(const std::shared_ptr<Getting>& getting) {
-    if (core_.member == nullptr) return;  // close() has answered.
+    if (core_.is_closed) return;  // close() has answered.
     const cluster::Topic* topic = core_.topic(getting->topic);
     if (topic == nullptr) return on_got(getting, no_topic(getting->name));
     const cluster::NodeId leader = core_.leader_of(*topic);

@@ -23,7 +23,6 @@ ReplicaDirectory ClusterBroker::directory_of(std::string_view topic, std::int32_
 }
 
 std::vector<std::uint32_t> ClusterBroker::offline_directories() const {
-    if (core_.member == nullptr) return {};
     return core_.cluster_member->directory_status().offline;
 }
 

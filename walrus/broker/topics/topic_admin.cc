@@ -75,7 +75,7 @@ const cluster::Topic* TopicAdmin::find_visible(std::string_view name) const {
 // --- creating ---
 
 Result<cluster::AddTopic> TopicAdmin::check_creation(const TopicSpec& spec) const {
-    if (core_.member == nullptr) return broker_closed();
+    if (core_.is_closed) return broker_closed();
     if (find_visible(spec.name) != nullptr) return topic_exists(spec.name);
     auto command = plan_creation(core_, spec, updater_.defaults());
     if (command && topic_count_() >= core_.options.max_topics)
@@ -165,7 +165,7 @@ Result<cluster::FirstSegments> TopicAdmin::place(Request& request,
 // --- changing ---
 
 void TopicAdmin::change(std::string_view name, TopicChange change, StatusCallback done) {
-    if (core_.member == nullptr) return done(broker_closed());
+    if (core_.is_closed) return done(broker_closed());
     const cluster::Topic* const first = find_visible(name);
     if (first == nullptr) return done(no_topic(name));
     if (change.validate_only) {
@@ -217,7 +217,7 @@ void TopicAdmin::attempt_change(Request& request, const TopicChange& change) {
 
 // A topic whose creation cannot finish is not visible, but it can be deleted.
 void TopicAdmin::remove(std::string_view name, StatusCallback done) {
-    if (core_.member == nullptr) return done(broker_closed());
+    if (core_.is_closed) return done(broker_closed());
     const cluster::Topic* const first = core_.find(name, 0);
     if (first == nullptr || name.find('/') != std::string_view::npos) return done(no_topic(name));
     enqueue({first->name, first->id, TopicFinisher::Goal::kDeleted, std::move(done),
@@ -266,7 +266,7 @@ void TopicAdmin::start_queued() {
 }
 
 void TopicAdmin::attempt(std::uint64_t number) {
-    if (core_.member == nullptr) return;
+    if (core_.is_closed) return;
     Request& request = running_.at(number);
     const auto kept = request.attempt;  // The attempt can destroy the request.
     kept(request);
@@ -274,7 +274,7 @@ void TopicAdmin::attempt(std::uint64_t number) {
 
 void TopicAdmin::propose(Request& request, cluster::CommandBody command) {
     auto on_result = [this, number = request.number](const Result<cluster::CommandResult>& result) {
-        if (core_.member == nullptr) return;
+        if (core_.is_closed) return;
         Request& proposed = running_.at(number);
         if (!result) {
             const bool is_timeout = result.error().code == Errc::kTimeout;
@@ -295,7 +295,7 @@ void TopicAdmin::convert(Request& request, cluster::ConfigChange change) {
     core_.member->propose(
         cluster::ConvertTopic{request.topic, core_.state().applied_index(), std::move(change)},
         [this, number = request.number](const auto&) {
-            if (core_.member == nullptr) return;
+            if (core_.is_closed) return;
             Request& converted = running_.at(number);
             retry(converted, topic_is_changing(converted.name));
         });

@@ -24,7 +24,7 @@ void TopicFinisher::update(cluster::TopicId topic) {
 }
 
 void TopicFinisher::await(cluster::TopicId topic, Goal goal, StatusCallback done) {
-    if (core_.member == nullptr) return done(broker_closed());
+    if (core_.is_closed) return done(broker_closed());
     if (has_reached(topic, goal)) return done({});
     track(topic).waiters.push_back({goal, core_.loop.now_ms(), std::move(done)});
 }
@@ -57,7 +57,7 @@ void TopicFinisher::schedule() {
 }
 
 void TopicFinisher::advance() {
-    if (core_.member == nullptr) return;
+    if (core_.is_closed) return;
     std::vector<std::function<void()>> responses;
     // A topic that waits for its turn makes progress as long as the topics before it do.
     std::uint64_t progress_ms = 0;
@@ -136,7 +136,7 @@ void TopicFinisher::propose_slice(const cluster::Topic& first, Work& work) {
     work.in_flight = commands.size();
     ++slices_in_flight_;
     const auto on_result = [this, id = first.id](const Result<cluster::CommandResult>& result) {
-        if (core_.member == nullptr) return;
+        if (core_.is_closed) return;
         Work& running = work_.at(id);
         if (!result || !result->applied())
             running.retry_ms = core_.loop.now_ms() + kFinisherTickMs;

@@ -37,7 +37,7 @@ bool has_stale_quorums(const cluster::ClusterState& state, const cluster::TopicC
 
 // The timer notices what has no notification here, such as the removal of a broker.
 void TopicUpdater::start() {
-    if (core_.member == nullptr) return;
+    if (core_.is_closed) return;
     advance();
     core_.later([this] { start(); }, kUpdaterCheckMs);
 }
@@ -47,7 +47,7 @@ void TopicUpdater::update(const cluster::Topic& first) {
 }
 
 void TopicUpdater::metadata_applied() {
-    if (core_.member == nullptr) return;
+    if (core_.is_closed) return;
     if (!is_announced_ || core_.state().data().notes.contains(cluster::kDefaultsPendingNote))
         advance();
 }
@@ -62,7 +62,7 @@ std::string TopicUpdater::defaults() const {
 }
 
 void TopicUpdater::advance() {
-    if (core_.member == nullptr || in_flight_ > 0) return;
+    if (core_.is_closed || in_flight_ > 0) return;
     const cluster::ClusterState& state = core_.state();
     const std::string name = topic_defaults_note(core_.self());
     const cluster::KeptNote& announced = state.note(name);

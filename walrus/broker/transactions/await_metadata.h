@@ -16,7 +16,7 @@ namespace walrus::broker {
 // barrier costs six messages on three brokers.
 inline void await_metadata(Core& core, std::function<bool()> has_arrived,
                            std::function<void(Status)> done, int iterations = 3) {
-    if (core.member == nullptr) return done(broker_closed());
+    if (core.is_closed) return done(broker_closed());
     if (has_arrived()) return done({});
     if (iterations == 0) return core.member->read_barrier(std::move(done));
     core.later([&core, has_arrived = std::move(has_arrived), done = std::move(done),

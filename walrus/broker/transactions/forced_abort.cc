@@ -82,9 +82,9 @@ void abort_if_open(Core& core, const ForcedAbort& abort, const AbortDone& done) 
 }
 
 void abort_in_shard(Core& core, const ForcedAbort& abort, const AbortDone& done) {
-    if (core.member == nullptr) return done(ErrorCode::kNotLeaderOrFollower);
+    if (core.is_closed) return done(ErrorCode::kNotLeaderOrFollower);
     core.member->read_barrier([&core, abort, done](const Status& status) {
-        if (!status || core.member == nullptr) return done(ErrorCode::kNotLeaderOrFollower);
+        if (!status || core.is_closed) return done(ErrorCode::kNotLeaderOrFollower);
         abort_if_open(core, abort, done);
     });
 }
@@ -92,10 +92,10 @@ void abort_in_shard(Core& core, const ForcedAbort& abort, const AbortDone& done)
 }  // namespace
 
 void force_abort(MainCore& core, ForcedAbort abort, std::function<void(ErrorCode)> done) {
-    if (core.member == nullptr) return done(ErrorCode::kNotLeaderOrFollower);
+    if (core.is_closed) return done(ErrorCode::kNotLeaderOrFollower);
     core.member->read_barrier(
         [&core, abort = std::move(abort), done = std::move(done)](const Status& status) {
-            if (!status || core.member == nullptr) return done(ErrorCode::kNotLeaderOrFollower);
+            if (!status || core.is_closed) return done(ErrorCode::kNotLeaderOrFollower);
             const cluster::Topic* const topic = core.find(abort.place.topic, abort.place.partition);
             if (topic == nullptr || core.member->owns(topic->id))
                 return abort_if_open(core, abort, done);

@@ -23,11 +23,10 @@ using AddWaiters = std::shared_ptr<const std::vector<ImplicitAdds::Done>>;
 void resume_batches(Core& core, const AddWaiters& waiters, std::size_t first,
                     AppendOutcome outcome) {
     constexpr std::size_t kBatchesPerTurn = 64;
-    AppendResult result{.outcome = core.member == nullptr ? AppendOutcome::kFailed : outcome};
+    AppendResult result{.outcome = core.is_closed ? AppendOutcome::kFailed : outcome};
     if (result.outcome == AppendOutcome::kFailed) result.status = coordinator_unavailable();
-    const std::size_t end = core.member == nullptr
-                                ? waiters->size()
-                                : std::min(first + kBatchesPerTurn, waiters->size());
+    const std::size_t end =
+        core.is_closed ? waiters->size() : std::min(first + kBatchesPerTurn, waiters->size());
     for (std::size_t i = first; i < end; ++i) (*waiters)[i](result);
     if (end < waiters->size())
         core.later([&core, waiters, end, outcome] { resume_batches(core, waiters, end, outcome); });
@@ -63,11 +62,11 @@ void ImplicitAdds::send(const Producer& producer) {
     const auto finish = [this, waiters](AppendOutcome outcome) {
         resume_batches(core_, waiters, 0, outcome);
     };
-    if (core_.member == nullptr || core_.member->controller() == cluster::kNobody)
+    if (core_.is_closed || core_.member->controller() == cluster::kNobody)
         return finish(AppendOutcome::kFailed);
     auto on_response = [this, call, finish](const Result<std::string>& bytes) {
         const AppendOutcome outcome =
-            core_.member == nullptr ? AppendOutcome::kFailed : append_answer(bytes).outcome;
+            core_.is_closed ? AppendOutcome::kFailed : append_answer(bytes).outcome;
         if (outcome != AppendOutcome::kAppended) return finish(outcome);
         const auto is_added = [this, call] {
             return std::ranges::all_of(call.partitions, [&](cluster::TopicId id) {

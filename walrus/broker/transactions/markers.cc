@@ -49,7 +49,7 @@ public:
     }
 
 private:
-    bool is_stopped() const { return alive_.expired() || core_.member == nullptr; }
+    bool is_stopped() const { return alive_.expired() || core_.is_closed; }
 
     void retry(MarkedPartitions partitions) {
         core_.later([self = shared_from_this(),
@@ -134,10 +134,10 @@ void write_markers(Core& core, const FindPartition& find, const MarkersCall& cal
                    std::function<void(std::string)> respond) {
     const auto response = std::make_shared<MarkerResponse>(
         MarkerResponse{std::move(respond), call.partitions.size()});
-    if (core.member == nullptr) return response->send();
+    if (core.is_closed) return response->send();
     const net::TimerId timer = core.loop.after_ms(
         core.options.call_timeout_ms / 4 * 3, [&core, response, alive = std::weak_ptr(core.alive)] {
-            if (!alive.expired() && core.member != nullptr) response->send();
+            if (!alive.expired() && !core.is_closed) response->send();
         });
     auto write = [&core, find, call, response, timer](const Status& caught_up) {
         if (!caught_up) return response->send();

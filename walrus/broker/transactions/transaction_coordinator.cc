@@ -149,7 +149,7 @@ void TransactionCoordinator::submit(const std::string& name, Request request) {
 // --- the coordinator epoch ---
 
 bool TransactionCoordinator::is_coordinator() const {
-    return core_.member != nullptr && core_.member->controller() == core_.self();
+    return !core_.is_closed && core_.member->controller() == core_.self();
 }
 
 void TransactionCoordinator::reset() {

@@ -31,7 +31,6 @@ TransactionStats TransactionCoordinator::stats() const {
     stats.id_bytes = ids_.bytes();
     stats.id_limit = core_.options.max_transactional_ids;
     stats.id_limit_bytes = core_.options.transactional_id_bytes;
-    if (core_.member == nullptr) return stats;
     // The ids' share of the metadata is known only when all of them are counted.
     stats.id_limit_bytes = ids_.max_bytes(core_.state());
     return stats;
@@ -40,7 +39,6 @@ TransactionStats TransactionCoordinator::stats() const {
 std::vector<std::string> TransactionCoordinator::names_after(std::string_view after,
                                                              std::size_t limit) const {
     std::vector<std::string> names;
-    if (core_.member == nullptr) return names;
     const auto& notes = core_.state().data().notes;
     for (auto at = notes.upper_bound(transaction_note(after));
          at != notes.end() && at->first.starts_with(kTransactionNotes) && names.size() < limit;
@@ -51,14 +49,12 @@ std::vector<std::string> TransactionCoordinator::names_after(std::string_view af
 
 std::vector<std::string> TransactionCoordinator::unfinished_names_after(std::string_view after,
                                                                         std::size_t limit) const {
-    if (core_.member == nullptr || !OpenTransactionIndex::is_complete(core_.state()))
-        return names_after(after, limit);
+    if (!OpenTransactionIndex::is_complete(core_.state())) return names_after(after, limit);
     return OpenTransactionIndex::names_after(core_.state(), after, limit);
 }
 
 std::optional<TransactionDescription> TransactionCoordinator::describe(
     const std::string& name) const {
-    if (core_.member == nullptr) return std::nullopt;
     const Transaction kept = find_transaction(core_.state(), name);
     if (kept.producer == 0) return std::nullopt;
     TransactionDescription described{.who = {name, static_cast<std::int64_t>(kept.producer),
@@ -73,7 +69,6 @@ std::optional<TransactionDescription> TransactionCoordinator::describe(
 }
 
 std::string_view TransactionCoordinator::name_of(std::int64_t producer) const {
-    if (core_.member == nullptr) return {};
     return core_.state().note(producer_note(static_cast<std::uint64_t>(producer))).text;
 }
 

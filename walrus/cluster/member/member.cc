@@ -23,8 +23,7 @@ ClusterMember::~ClusterMember() = default;
 
 Result<std::unique_ptr<ClusterMember>> ClusterMember::open(const MemberOptions& given,
                                                            net::Loop& loop,
-                                                           net::Transport& transport,
-                                                           MemberWatcher& watcher) {
+                                                           net::Transport& transport) {
     MemberOptions options = with_real_seams(given);
     WALRUS_RETURN_IF_ERROR(check(options));
     Result<MemberFile> file = read_made_member(options);
@@ -34,9 +33,13 @@ Result<std::unique_ptr<ClusterMember>> ClusterMember::open(const MemberOptions& 
     if (std::exchange(file->of_older_build, false)) {
         WALRUS_RETURN_IF_ERROR(write_member_file(*options.env, options.directory, *file));
     }
-    auto impl = std::make_unique<Impl>(std::move(options), loop, transport, watcher);
+    auto impl = std::make_unique<Impl>(std::move(options), loop, transport);
     WALRUS_RETURN_IF_ERROR(impl->open(*std::move(file)));
     return std::unique_ptr<ClusterMember>(new ClusterMember(std::move(impl)));
+}
+
+void ClusterMember::set_watcher(MemberWatcher& watcher) {
+    impl_->watcher_ = &watcher;
 }
 
 void ClusterMember::step_aside(std::uint64_t timeout_ms, std::function<void(Status)> done) {

@@ -161,11 +161,12 @@ public:
     // kUnsupported: it speaks another version.
     static void join(const MemberOptions& options, std::vector<std::string> addresses,
                      net::Loop& loop, net::Transport& transport, std::function<void(Status)> done);
-    // Recovers and begins to take part.  Blocks for the recovery.  `loop`, `transport` and
-    // `watcher` outlive the member.
+    // Recovers and begins to take part.  Blocks for the recovery.  `loop` and `transport`
+    // outlive the member.
     static Result<std::unique_ptr<ClusterMember>> open(const MemberOptions& options,
-                                                       net::Loop& loop, net::Transport& transport,
-                                                       MemberWatcher& watcher);
+                                                       net::Loop& loop, net::Transport& transport);
+    // Must be called after open(), before the loop runs again.  `watcher` outlives the member.
+    void set_watcher(MemberWatcher& watcher);
     ~ClusterMember() override;
     // Before close(), so that clients notice little: others take over what this node leads; it is
     // live again at its next start.  kTimeout: not all of it, and close() is safe all the same.

@@ -38,13 +38,11 @@ void tell_of_loss(const cluster::ClusterState& state, const cluster::CommandBody
 
 }  // namespace
 
-ClusterMember::Impl::Impl(MemberOptions options, net::Loop& loop, net::Transport& transport,
-                          MemberWatcher& watcher)
+ClusterMember::Impl::Impl(MemberOptions options, net::Loop& loop, net::Transport& transport)
     : disk_(env::report_shortages_as_no_space(*options.env)),
       options_(with_env(std::move(options), *disk_)),
       loop_(loop),
       transport_(transport),
-      watcher_(watcher),
       trace_(*options_.clock),
       wake_(Wake::make(loop, [this] { turn(); })),
       jobs_(loop, options_.run_elsewhere) {}
@@ -311,7 +309,7 @@ void ClusterMember::Impl::tick() {
         register_self();
     }
     turn();
-    if (segments_->take_space_loss()) watcher_.space_is_gone();
+    if (segments_->take_space_loss()) watcher_->space_is_gone();
 }
 
 void ClusterMember::Impl::tick_cores(std::uint64_t wall_ms) {
@@ -401,14 +399,14 @@ void ClusterMember::Impl::notice_leader() {
 void ClusterMember::Impl::tell(SegmentEffects& effects) {
     if (std::exchange(announced_index_, state_.applied_index()) != state_.applied_index()) {
         shards_->hand_over_metadata();
-        watcher_.metadata_applied();
+        watcher_->metadata_applied();
     }
-    if (std::exchange(state_replaced_, false)) watcher_.state_replaced();
+    if (std::exchange(state_replaced_, false)) watcher_->state_replaced();
     announce_partitions();
     if (!changed_topics_.empty())
         for (const cluster::TopicId topic : std::exchange(changed_topics_, {}))
-            watcher_.topic_changed(topic);
-    if (std::exchange(controller_changed_, false)) watcher_.controller_changed();
+            watcher_->topic_changed(topic);
+    if (std::exchange(controller_changed_, false)) watcher_->controller_changed();
     if (!next_to_announce_) {
         for (const auto& answer : proposals_->take_decided()) answer();
         if (!answers_.empty())
@@ -416,7 +414,7 @@ void ClusterMember::Impl::tell(SegmentEffects& effects) {
     }
     for (const SegmentEffects::Appended& append : effects.appended) append.done(append.result);
     for (const auto& answer : effects.answers) answer();
-    for (const cluster::SegmentKey& key : effects.readable) watcher_.readable(key);
+    for (const cluster::SegmentKey& key : effects.readable) watcher_->readable(key);
 }
 
 void ClusterMember::Impl::fail(const Error& error) {
@@ -427,7 +425,7 @@ void ClusterMember::Impl::fail(const Error& error) {
     shards_->disconnect();
     log(LogLevel::kError,
         "broker " + std::to_string(options_.id) + " cannot continue: " + error.to_string());
-    watcher_.failed(error);
+    watcher_->failed(error);
 }
 
 void ClusterMember::Impl::receive(net::PeerId from, std::uint8_t channel, const Payload& frame) {

@@ -39,7 +39,7 @@ namespace walrus::member {
 
 class ClusterMember::Impl final : public StateMachine {
 public:
-    Impl(MemberOptions options, net::Loop& loop, net::Transport& transport, MemberWatcher& watcher);
+    Impl(MemberOptions options, net::Loop& loop, net::Transport& transport);
     ~Impl() override;
 
     Status open(MemberFile file);
@@ -112,7 +112,7 @@ private:
     net::Loop& loop_;
     PlausibleTime calendar_;  // Retention goes by it.
     net::Transport& transport_;
-    MemberWatcher& watcher_;
+    MemberWatcher* watcher_ = nullptr;  // It is set before the first turn().
     MemberFile file_;
     bool was_alone_at_start_ = false;
     // When the brokers joined that were not in the cluster at the start of this run.

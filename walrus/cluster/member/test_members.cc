@@ -55,11 +55,12 @@ Status TestMembers::start(cluster::NodeId id) {
     TestNode& it = node(id);
     it.transport = network_->attach(id, it.options.peer_address);
     it.watcher = std::make_unique<RecordingWatcher>();
-    auto opened = ClusterMember::open(it.options, loop_, *it.transport, *it.watcher);
+    auto opened = ClusterMember::open(it.options, loop_, *it.transport);
     if (!opened) {
         it.transport.reset();
         return std::move(opened).error();
     }
+    (*opened)->set_watcher(*it.watcher);
     it.member = *std::move(opened);
     return {};
 }

@@ -97,9 +97,10 @@ protected:
         Node& it = node(id);
         it.transport = network_.attach(id, it.options.peer_address);
         it.watcher = std::make_unique<RecordingWatcher>();
-        auto member = ClusterMember::open(it.options, thread_.loop(), *it.transport, *it.watcher);
+        auto member = ClusterMember::open(it.options, thread_.loop(), *it.transport);
         if (!member) return std::move(member).error();
         it.member = *std::move(member);
+        it.member->set_watcher(*it.watcher);
         return {};
     }
     void kill(NodeId id) {

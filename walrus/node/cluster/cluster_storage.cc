@@ -97,11 +97,7 @@ Status ClusterStorage::open() {
     for_broker.remote_cache_bytes = parts_.object_store_memory.cache_bytes;
     for_broker.clock = &parts_.platform.clock();
     parts_.platform.tuning().broker(for_broker);
-    auto broker = broker::ClusterBroker::open(std::move(for_broker), parts_.loop);
-    if (!broker) return broker.error();
-    broker_ = *std::move(broker);
-    auto member =
-        member::ClusterMember::open(options, parts_.loop, *transport_, broker_->watcher());
+    auto member = member::ClusterMember::open(options, parts_.loop, *transport_);
     if (!member) return member.error();
     member_ = *std::move(member);
     WALRUS_RETURN_IF_ERROR(check_port());
@@ -109,7 +105,9 @@ Status ClusterStorage::open() {
         parts_.loop, *transport_, parts_.disk, options.directory, !before->has_value(),
         [this] { return !member_->state().has(cluster::Feature::kClusterSecret); }});
     WALRUS_RETURN_IF_ERROR(authentication_->use(parts_.cluster_secret));
-    broker_->start(*member_);
+    auto broker = broker::ClusterBroker::open(std::move(for_broker), parts_.loop, *member_);
+    if (!broker) return broker.error();
+    broker_ = *std::move(broker);
     if (member_->shard_count() > 0)
         log(LogLevel::kInfo, fmt::format("the number of shards is {}", member_->shard_count()));
     admin_.emplace(*broker_, *member_, *transport_, broker_->remote_storage());
@@ -138,8 +136,8 @@ Status ClusterStorage::open() {
 
 Status ClusterStorage::check() {
     WALRUS_RETURN_IF_ERROR(listen());
-    const auto broker = broker::ClusterBroker::open(broker_options(config_), parts_.loop);
-    return broker ? Status{} : Status{broker.error()};
+    const auto configs = broker::configs_of(broker_options(config_));
+    return configs ? Status{} : Status{configs.error()};
 }
 
 Status ClusterStorage::listen() {

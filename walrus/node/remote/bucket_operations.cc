@@ -119,7 +119,7 @@ void BucketOperations::close() {
 }
 
 void BucketOperations::operate(const OperationRequest& request, JsonCallback done) {
-    if (!*is_open_ || storage_.core().member == nullptr)
+    if (!*is_open_ || storage_.core().is_closed)
         return done(Error{Errc::kClosed, "the broker is shutting down"});
     if (request.verb != "operation") {
         const Result<Entry*> entry = start(request);

@@ -72,7 +72,7 @@ std::uint64_t Recaller::waiting_bytes() const {
 }
 
 void Recaller::start_next() {
-    if (is_copying_ || core_.member == nullptr) return;
+    if (is_copying_ || core_.is_closed) return;
     const auto due = std::find_if(
         waiting_.lower_bound(std::exchange(next_, 0)), waiting_.end(), [&](const auto& each) {
             const cluster::Topic* const partition = core_.topic(each.first);
@@ -120,7 +120,7 @@ std::uint64_t Recaller::rate_of(const cluster::Topic& partition) const {
 void Recaller::finish(cluster::TopicId id, const Status& status) {
     constexpr std::uint64_t kLongestRecallBackoffMs = 600'000;
     is_copying_ = false;
-    if (core_.member == nullptr) return;
+    if (core_.is_closed) return;
     core_.later(scope_.guard([this] { start_next(); }));
     if (status || core_.topic(id) == nullptr) {
         waiting_.erase(id);
