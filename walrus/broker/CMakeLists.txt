@@ -37,7 +37,8 @@ walrus_room(broker
           partition/partition_appender.h partition/partition_reader.h
           partition/partition_transactions.h partition/partition_watches.h
           partition/time_search.h shards/partition_directory.h partition/shared_offsets.h
-          partition/partition_view.h partition/end_reader.h
+          partition/partition_view.h partition/end_reader.h partition/append.h
+          partition/append_forwarder.h partition/recompressor.h partition/transaction_waits.h
           remote/bucket.h remote/checkpoint_format.h remote/object_format.h remote/remote_context.h
           remote/remote_status.h remote/remote_storage.h remote/restore.h remote/uploader.h
           remote/checkpoint_writer.h remote/cleaner.h remote/cluster_cut.h remote/object_filler.h
@@ -85,8 +86,8 @@ walrus_room(broker
           share/share_group.cc share/share_groups.cc share/share_partition.cc
           share/share_sessions.cc share/state_writer.cc
           groups/group_operations.cc share/share_operations.cc transactions/markers.cc
-          leader_probe.cc partition/recompression.cc partition/end_reader.cc call_router.cc
-          partition/appender_transactions.cc
+          leader_probe.cc partition/recompressor.cc partition/end_reader.cc call_router.cc
+          partition/transaction_waits.cc partition/append_forwarder.cc
   DEPS    walrus::base walrus::cluster_member walrus::cluster_segments walrus::env walrus::net
           walrus::objectstore walrus::protocol walrus::records walrus::wal
   PRIVATE_DEPS fmt::fmt

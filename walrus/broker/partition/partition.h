@@ -120,10 +120,12 @@ public:
     }
 
 private:
+    friend class AppendForwarder;
     friend class PartitionAppender;
     friend class PartitionReader;
     friend class PartitionTransactions;
     friend class PartitionWatches;
+    friend class TransactionWaits;
 
     // Returns null if the partition was deleted or the broker is closed.
     const cluster::Topic* topic() const { return core_.topic(place_.topic); }

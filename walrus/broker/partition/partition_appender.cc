@@ -7,13 +7,11 @@
 #include "walrus/base/coverage_mark.h"
 #include "walrus/base/crc32c.h"
 #include "walrus/base/defect.h"
-#include "walrus/broker/call_codec.h"
 #include "walrus/broker/mutants.h"
 #include "walrus/broker/outcomes.h"
 #include "walrus/broker/partition/partition.h"
 #include "walrus/broker/partition/replica_status.h"
 #include "walrus/broker/topics/topic_config_table.h"
-#include "walrus/broker/transactions/implicit_adds.h"
 #include "walrus/broker/transactions/transaction.h"
 
 namespace walrus::broker {
@@ -21,14 +19,6 @@ namespace {
 
 // A waiting append is retried at this interval, unless an event releases it earlier.
 constexpr std::uint64_t kClockMs = 5;
-// Clients refresh their metadata within this time by default (metadata.max.age.ms).
-constexpr std::uint64_t kForwardMs = 330'000;
-// Forwarding saves the client a metadata refresh, but takes capacity that a full link lacks.  So it
-// ends for idempotent producers when a batch has waited this long before it is forwarded, or for
-// the new leader's response.
-constexpr std::uint64_t kSlowForwardMs = 1'000;
-// A batch waits at most this long for the metadata that may name this broker as its leader.
-constexpr std::uint64_t kMetadataWaitMs = 1'000;
 
 // Returns true for a non-transactional batch whose producer has an open transaction in the
 // partition.  A retry, an old epoch and a wrong sequence number keep their outcomes, as in Kafka.
@@ -62,19 +52,15 @@ PartitionAppender::~PartitionAppender() {
     if (clock_ != 0) core_.loop.cancel(clock_);
 }
 
-std::shared_ptr<PartitionAppender> PartitionAppender::kept() {
-    return {partition_.kept(), this};
+std::shared_ptr<const void> PartitionAppender::owner() {
+    return partition_.kept();
 }
 
 void PartitionAppender::note_metadata(const cluster::Topic* found, bool led, bool leads) {
-    if (led && !leads) {
-        forward_until_ms_ = core_.loop.now_ms() + kForwardMs;
-        forwards_unnumbered_ = true;
-    }
-    if (leads) sent_away_.clear();
+    forwarder_.note_leadership(led, leads);
     if (found != nullptr) record_rules_ = record_rules(core_.configs, found->config);
     sparse_rollover_.update(core_, found);
-    recall();
+    forwarder_.recall();
     release();
 }
 
@@ -95,7 +81,7 @@ void PartitionAppender::append_kept(Bytes batch, const KeepBytes& keep, AppendOp
     if (!checked && core_.configs.setting(found->config, kGapsConfig) == "true")
         checked = records::check_batch(batch, max_bytes, records::Gaps::kTaken);
     if (!checked) return fail(status ? checked.error() : status.error());
-    if (!status && sends_away(checked->producer.id)) return fail(status.error());
+    if (!status && forwarder_.sends_away(checked->producer.id)) return fail(status.error());
     const auto now_ms = static_cast<std::int64_t>(core_.loop.wall_ms());
     if (const auto rejection = validate_records(*checked, record_rules_, now_ms)) {
         ++core_.counters.refused;
@@ -114,7 +100,7 @@ void PartitionAppender::append_kept(Bytes batch, const KeepBytes& keep, AppendOp
         });
     }
     // acks=1 also waits for the ack quorum.
-    take(found, {.batch = std::move(stored), .done = tell, .may_forward = true});
+    take(found, {.batch = std::move(stored), .done = tell, .is_from_client = true});
 }
 
 // Stores the batch straight from the request's buffer, and responds before it returns.
@@ -127,11 +113,12 @@ bool PartitionAppender::append_now(const cluster::Topic& found,
                                !record_rules_.needs_recompression(checked.bytes);
     if (!is_at_once || !is_as_it_came || checked.producer.is_transactional()) return false;
     if (interrupts_transaction(core_, found.id, checked.producer, checked.records)) return false;
-    Append append{.batch = {.records = checked.records,
-                            .producer = checked.producer,
-                            .data = Payload(nullptr, as_text(checked.bytes), crc_of(checked))},
-                  .done = telling(done),
-                  .began_ns = core_.now_ns()};
+    PendingAppend append{
+        .batch = {.records = checked.records,
+                  .producer = checked.producer,
+                  .data = Payload(nullptr, as_text(checked.bytes), crc_of(checked))},
+        .done = telling(done),
+        .began_ns = core_.now_ns()};
     const std::optional<Offset> offset =
         core_.member->append_now(partition_.place().topic, append.batch);
     if (!offset) return false;
@@ -151,55 +138,35 @@ void PartitionAppender::append_checked(cluster::Batch batch, AppendDone done) {
     take(found, {.batch = std::move(batch), .done = std::move(done)});
 }
 
-void PartitionAppender::take(const cluster::Topic* found, Append&& append) {
+void PartitionAppender::take(const cluster::Topic* found, PendingAppend&& append) {
     append.began_ns = core_.now_ns();
     append.number = ++last_number_;
     if (held_.empty()) return pass_on(found, std::move(append));
     hold_back(std::move(append));
 }
 
-void PartitionAppender::pass_on(const cluster::Topic* found, Append&& append) {
-    // A marker overtakes a batch that waits for the coordinator, which may need the marker first.
-    if (transaction_waits_.contains(append.batch.producer.id) &&
-        !append.batch.producer.is_marker()) {
-        set_aside(std::move(append));
+void PartitionAppender::pass_on(const cluster::Topic* found, PendingAppend&& append) {
+    if (transaction_waits_.delays(append)) {
+        transaction_waits_.set_aside(std::move(append));
         return;
     }
-    if (found != nullptr && needs_addition(append)) return await_addition(std::move(append));
+    if (found != nullptr && transaction_waits_.needs_addition(append))
+        return transaction_waits_.await_addition(std::move(append));
     // Without sequence numbers, nothing else keeps this batch from being stored after a later one.
-    if (append.batch.producer.id == 0 && append.number < stored_elsewhere_) {
+    if (forwarder_.is_overtaken(append)) {
         reached<"a forwarded append is overtaken">();
         return answer(append, append_result({.outcome = cluster::AppendOutcome::kNotLeader}));
     }
     const Status status = partition_.usable(found);
     // The leadership has returned, so the previous leader may still send earlier appends back.
-    if (status && forwarding_ > 0 && !mutant_on(Mutant::kOvertakesForwarded))
+    if (status && !forwarder_.is_idle() && !mutant_on(Mutant::kOvertakesForwarded))
         return hold_back(std::move(append));
     if (status) return submit(*found, std::move(append));
-    const bool elsewhere = status.error().code == Errc::kNotLeader;
-    // The next leader would not know that this batch cannot be the first of its transaction.
-    const bool is_too_early =
-        append.has_asked_coordinator && append.batch.producer.first_sequence != 0;
-    if (elsewhere && core_.leader_of(*found) != cluster::kNobody &&
-        (core_.now_ns() - append.began_ns) / 1'000'000 >= kSlowForwardMs)
-        forward_until_ms_ = 0;
-    if (!elsewhere || !append.may_forward || is_too_early)
-        return answer(append, {.outcome = AppendOutcome::kFailed, .status = status.error()});
-    if (!forwards(append.batch.producer.id))
-        return reject_unless_stale(std::move(append), status.error());
-    const cluster::NodeId leader = core_.leader_of(*found);
-    const Status enough = leader == cluster::kNobody ? check_min_in_sync(core_, *found) : Status();
-    if (!enough) return answer(append, {.outcome = AppendOutcome::kFailed, .status = enough});
-    // Only one append is forwarded until the new leader has accepted one, so none overtakes
-    // another.  An append that was sent back also waits for the later ones that are in flight.
-    const bool may_pipeline = forward_works_ == leader && append.number > last_forwarded_;
-    if (leader == cluster::kNobody || (forwarding_ > 0 && !may_pipeline))
-        return hold_back(std::move(append));
-    forward(leader, std::move(append));
+    forwarder_.redirect(found, std::move(append), status.error());
 }
 
 // In a LogAppendTime topic, records get the time at which the leader accepts them.
-void PartitionAppender::give_time(Append& append) const {
+void PartitionAppender::give_time(PendingAppend& append) const {
     append.append_time_ms = static_cast<std::int64_t>(core_.loop.wall_ms());
     std::string copy(append.batch.data.text());
     records::set_append_time({reinterpret_cast<std::byte*>(copy.data()), copy.size()},
@@ -207,7 +174,7 @@ void PartitionAppender::give_time(Append& append) const {
     append.batch.data = Payload(std::move(copy));
 }
 
-void PartitionAppender::submit(const cluster::Topic& found, Append&& append) {
+void PartitionAppender::submit(const cluster::Topic& found, PendingAppend&& append) {
     if (const Status enough = check_min_in_sync(core_, found); !enough)
         return answer(append, {.outcome = AppendOutcome::kFailed, .status = enough});
     if (!is_durable_enough(found)) {
@@ -217,8 +184,8 @@ void PartitionAppender::submit(const cluster::Topic& found, Append&& append) {
     // This comes first, because the batch's transaction can end during the recompression.
     if (!append.keeps_codec &&
         record_rules_.needs_recompression(as_bytes(append.batch.data.text())))
-        return recompress(found, std::move(append));
-    if (append.batch.producer.is_transactional() && !admit_transactional(append)) return;
+        return recompressor_.recompress(found, record_rules_, std::move(append));
+    if (append.batch.producer.is_transactional() && !transaction_waits_.admit(append)) return;
     if (interrupts_transaction(core_, found.id, append.batch.producer, append.batch.records))
         return answer(append, {.outcome = AppendOutcome::kNotInTransaction});
     if (found.config.append_time) give_time(append);
@@ -243,9 +210,9 @@ void PartitionAppender::submit(const cluster::Topic& found, Append&& append) {
 }
 
 void PartitionAppender::on_appended(std::uint64_t ticket, const cluster::AppendDone& done) {
-    std::optional<Append> found = in_flight_.take(ticket);
+    std::optional<PendingAppend> found = in_flight_.take(ticket);
     if (!found) return;  // Answered by close().
-    Append& append = *found;
+    PendingAppend& append = *found;
     if (done.outcome == cluster::AppendOutcome::kBusy) return hold_back(std::move(append));
     AppendResult result = append_result(done);
     const cluster::Topic* const now = partition_.topic();
@@ -260,16 +227,16 @@ void PartitionAppender::on_appended(std::uint64_t ticket, const cluster::AppendD
     complete(std::move(append), result);
 }
 
-void PartitionAppender::complete(Append&& append, const AppendResult& result) {
+void PartitionAppender::complete(PendingAppend&& append, const AppendResult& result) {
     constexpr int kReadAttempts = 40;
     // Clients recover from an expired transactional id, but not from an invalid state.
     const bool has_expired = result.outcome == AppendOutcome::kNotInTransaction &&
-                             append.may_forward && !core_.is_closed &&
+                             append.is_from_client && !core_.is_closed &&
                              transaction_of(*core_.member, append.batch.producer.id).producer == 0;
     if (has_expired) return answer(append, {.outcome = AppendOutcome::kInvalidProducerIdMapping});
     const bool is_stored =
         result.outcome == AppendOutcome::kAppended || result.outcome == AppendOutcome::kDuplicate;
-    const bool lacks_time = is_stored && append.may_forward && result.append_time_ms < 0;
+    const bool lacks_time = is_stored && append.is_from_client && result.append_time_ms < 0;
     const cluster::Topic* const found = lacks_time ? partition_.topic() : nullptr;
     if (found == nullptr || !found->config.append_time) return answer(append, result);
     read_append_time(in_flight_.add(std::move(append)), result, kReadAttempts);
@@ -279,7 +246,7 @@ void PartitionAppender::complete(Append&& append, const AppendResult& result) {
 // cannot be read, the response carries no time rather than a wrong one.
 void PartitionAppender::read_append_time(std::uint64_t ticket, const AppendResult& result,
                                          int attempts_left) {
-    auto on_read = [this, self = kept(), ticket, result = result,
+    auto on_read = [this, self = kept(this), ticket, result = result,
                     attempts_left](const Result<Batches>& batches) mutable {
         if (in_flight_.find(ticket) == nullptr) return;  // Answered by close().
         if (!batches && attempts_left > 1)
@@ -300,7 +267,7 @@ void PartitionAppender::read_append_time(std::uint64_t ticket, const AppendResul
                  std::move(on_read));
 }
 
-void PartitionAppender::answer(const Append& append, const AppendResult& result) {
+void PartitionAppender::answer(const PendingAppend& append, const AppendResult& result) {
     ShardCounters& counters = core_.counters;
     if (result.outcome == AppendOutcome::kAppended) {
         ++counters.appends;
@@ -312,13 +279,13 @@ void PartitionAppender::answer(const Append& append, const AppendResult& result)
     }
     partition_.publish_offsets();
     if (!core_.traces()) return append.done(result);
-    const auto self = kept();
+    const auto self = kept(this);
     const std::uint64_t committed_ns = core_.now_ns();
     append.done(result);
     trace(append, result, committed_ns);
 }
 
-void PartitionAppender::trace(const Append& append, const AppendResult& result,
+void PartitionAppender::trace(const PendingAppend& append, const AppendResult& result,
                               std::uint64_t committed_ns) {
     if (result.outcome != AppendOutcome::kAppended || !core_.traces()) return;
     core_.member->trace().answered({.topic = partition_.place().topic,
@@ -332,81 +299,10 @@ void PartitionAppender::trace(const Append& append, const AppendResult& result,
                                     .answered_ns = core_.now_ns()});
 }
 
-// --- forwarding to the next leader ---
-
-// An idempotent producer always retries, so a rejection costs it only a metadata refresh of 250 ms.
-// Any other producer may have retries=0 or acks=0, and would lose the batch.
-bool PartitionAppender::forwards(cluster::ProducerId producer) const {
-    return producer == 0 ? forwards_unnumbered_ : core_.loop.now_ms() < forward_until_ms_;
-}
-
-// Another broker may have named this one as the leader before the change has been applied here.
-void PartitionAppender::reject_unless_stale(Append&& append, const Error& error) {
-    const bool may_be_stale = append.batch.producer.id == 0 && append.number > misdirected_until_ &&
-                              core_.member->controller() != cluster::kNobody &&
-                              (core_.now_ns() - append.began_ns) / 1'000'000 < kMetadataWaitMs;
-    if (!may_be_stale) {
-        // The producer may send this batch again, and the waiting ones must not overtake it.
-        if (append.batch.producer.id == 0) misdirected_until_ = last_number_;
-        return answer(append, {.outcome = AppendOutcome::kFailed, .status = error});
-    }
-    const std::uint64_t number = append.number;
-    hold_back(std::move(append));
-    if (std::exchange(awaits_metadata_, true)) return;
-    core_.member->read_barrier([self = kept(), number](const Status& /*status*/) {
-        self->awaits_metadata_ = false;
-        self->misdirected_until_ = std::max(self->misdirected_until_, number);
-        self->release();
-    });
-}
-
-// After losing its only connection, librdkafka sends no request for up to a second.  A draining
-// broker therefore rejects each producer once, which makes it look for the leader 250 ms later.
-// Batches are forwarded until shortly before then, because an acknowledgement during the change of
-// leader would also pause the client for a second.
-bool PartitionAppender::sends_away(cluster::ProducerId producer) {
-    constexpr std::uint64_t kLooksAfterMs = 220;
-    constexpr std::size_t kMaxSentAway = 10'000;
-    if (producer != 0 && !forwards(producer)) return true;
-    if (!core_.is_draining()) return false;
-    // A client that has never heard of the new leader would know no broker after this one stops.
-    if (producer == 0) return core_.member->is_newcomer(core_.leader_of(*partition_.topic()));
-    if (sent_away_.size() >= kMaxSentAway) return true;
-    const auto [first, is_first] = sent_away_.try_emplace(producer, core_.loop.now_ms());
-    return is_first || core_.loop.now_ms() - first->second >= kLooksAfterMs;
-}
-
-void PartitionAppender::forward(cluster::NodeId leader, Append&& append) {
-    reached<"a former leader forwards an append">();
-    std::string call = encode_call(AppendCall{partition_.place().topic, append.batch});
-    append.sent_to = leader;
-    last_forwarded_ = append.number;
-    core_.room.add(append.batch.data.size());
-    // The new leader may hold the batch back for as long as this broker would.
-    const std::uint64_t timeout_ms =
-        append.batch.producer.id == 0 ? core_.options.patience_ms : core_.options.call_timeout_ms;
-    const std::uint64_t ticket = in_flight_.add(std::move(append));
-    ++forwarding_;
-    const std::uint64_t slow_at_ms = core_.loop.now_ms() + kSlowForwardMs;
-    core_.member->call(leader, std::move(call), timeout_ms,
-                       [self = kept(), ticket, slow_at_ms](const Result<std::string>& bytes) {
-                           if (self->in_flight_.find(ticket) != nullptr) {
-                               if (self->core_.loop.now_ms() >= slow_at_ms)
-                                   self->forward_until_ms_ = 0;
-                               // Only NOT_LEADER_OR_FOLLOWER makes a client look for a way that
-                               // works.
-                               if (!bytes) self->forwards_unnumbered_ = false;
-                           }
-                           self->on_forwarded(ticket, append_answer(bytes));
-                           self->release();
-                       });
-}
-
 void PartitionAppender::space_is_gone() {
     if (core_.space(partition_.topic())) return;
-    for (const std::uint64_t ticket : in_flight_by_number()) {
-        const Append* const known = in_flight_.find(ticket);
-        if (known == nullptr || known->sent_to != cluster::kNobody) continue;
+    for (const std::uint64_t ticket : tickets_by_number(in_flight_)) {
+        if (in_flight_.find(ticket) == nullptr) continue;  // An earlier callback has completed it.
         answer(*in_flight_.take(ticket),
                {.outcome = AppendOutcome::kFailed,
                 .status = Error{Errc::kTimeout,
@@ -415,61 +311,9 @@ void PartitionAppender::space_is_gone() {
     }
 }
 
-// Takes back the appends that were forwarded to a dead leader.  The next leader detects duplicates.
-void PartitionAppender::recall() {
-    for (const std::uint64_t ticket : in_flight_by_number()) {
-        const Append* const known = in_flight_.find(ticket);
-        if (known == nullptr) continue;  // An earlier callback has completed it.
-        const cluster::NodeId sent_to = known->sent_to;
-        const cluster::Node* node = core_.state().node(sent_to);
-        const bool is_dead = node == nullptr || !node->serves();
-        if (sent_to == cluster::kNobody || !is_dead) continue;
-        Append append = *in_flight_.take(ticket);
-        core_.room.remove(append.batch.data.size());
-        --forwarding_;
-        forward_works_ = append.sent_to = cluster::kNobody;
-        const AppendResult unknown =
-            append_result({.outcome = cluster::AppendOutcome::kOutcomeUnknown});
-        if (append.batch.producer.id == 0) {
-            answer(append, unknown);
-            continue;
-        }
-        // A later rejection does not prove that the dead leader did not store the batch.
-        append.done = [done = std::move(append.done), unknown](const AppendResult& result) {
-            done(result.outcome == AppendOutcome::kFailed ? unknown : result);
-        };
-        hold_back(std::move(append));
-    }
-}
-
-std::vector<std::uint64_t> PartitionAppender::in_flight_by_number() {
-    std::vector<std::uint64_t> tickets = in_flight_.tickets();
-    std::ranges::sort(tickets, {},
-                      [&](std::uint64_t ticket) { return in_flight_.find(ticket)->number; });
-    return tickets;
-}
-
-void PartitionAppender::on_forwarded(std::uint64_t ticket, const AppendResult& result) {
-    std::optional<Append> found = in_flight_.take(ticket);
-    if (!found) return;  // Answered by close(), or recalled.
-    Append& append = *found;
-    core_.room.remove(append.batch.data.size());
-    --forwarding_;
-    const bool taken = result.outcome != AppendOutcome::kFailed;
-    forward_works_ = taken ? append.sent_to : cluster::kNobody;
-    if (result.outcome == AppendOutcome::kAppended)
-        stored_elsewhere_ = std::max(stored_elsewhere_, append.number);
-    append.sent_to = cluster::kNobody;
-    // The other broker is not the leader, or does not know it yet.  It has appended nothing.
-    const bool elsewhere = result.outcome == AppendOutcome::kFailed && !result.status &&
-                           result.status.error().code == Errc::kNotLeader;
-    if (elsewhere && !core_.is_closed) return hold_back(std::move(append));
-    complete(std::move(append), result);
-}
-
 // --- waiting appends ---
 
-void PartitionAppender::hold_back(Append&& append) {
+void PartitionAppender::hold_back(PendingAppend&& append) {
     reached<"an append is held back">();
     core_.room.add(append.batch.data.size());
     ++core_.counters.appends_waited;
@@ -483,11 +327,10 @@ void PartitionAppender::hold_back(Append&& append) {
     watch_the_clock();
 }
 
-// Submits the waiting appends in order, until one of them has to wait again.
 void PartitionAppender::release() {
     if (releasing_) return;
     releasing_ = true;
-    while (!held_.empty() && !is_recompressing_ && !core_.is_closed) {
+    while (!held_.empty() && !recompressor_.is_running() && !core_.is_closed) {
         auto first = held_.extract(held_.begin());
         const std::uint64_t number = first.key();
         core_.room.remove(first.mapped().batch.data.size());
@@ -497,7 +340,7 @@ void PartitionAppender::release() {
     releasing_ = false;
 }
 
-void PartitionAppender::refuse(const Appends& appends, const Error& error) {
+void PartitionAppender::refuse(const PendingAppends& appends, const Error& error) {
     for (const auto& [number, append] : appends) {
         core_.room.remove(append.batch.data.size());
         answer(append, {.outcome = AppendOutcome::kFailed, .status = error});
@@ -506,34 +349,34 @@ void PartitionAppender::refuse(const Appends& appends, const Error& error) {
 
 // The producer will repeat an append that timed out, and later appends must not overtake it.
 void PartitionAppender::refuse_late() {
-    if (is_recompressing_) return;  // The partition is making progress, which a retry would undo.
+    if (recompressor_.is_running())
+        return;  // The partition is making progress, which a retry would undo.
     if (held_.empty() || held_.begin()->second.deadline_ms > core_.loop.now_ms()) return;
-    forwards_unnumbered_ = false;
+    forwarder_.note_timeout();
     refuse(std::exchange(held_, {}),
            append_result({.outcome = cluster::AppendOutcome::kBusy}).status.error());
 }
 
 void PartitionAppender::watch_the_clock() {
-    if (clock_ != 0 || (held_.empty() && transaction_waits_.empty())) return;
+    if (clock_ != 0 || (held_.empty() && transaction_waits_.is_idle())) return;
     clock_ = core_.loop.after_ms(kClockMs, [this] {
         clock_ = 0;
         refuse_late();
-        poll_waits();
+        transaction_waits_.poll();
         release();
         watch_the_clock();
     });
 }
 
 void PartitionAppender::close() {
-    for (auto& [producer, wait] : std::exchange(transaction_waits_, {})) held_.merge(wait.appends);
+    transaction_waits_.close();
     refuse(std::exchange(held_, {}), broker_closed());
-    for (const std::uint64_t ticket : in_flight_by_number()) {
-        std::optional<Append> found = in_flight_.take(ticket);
+    for (const std::uint64_t ticket : tickets_by_number(in_flight_)) {
+        std::optional<PendingAppend> found = in_flight_.take(ticket);
         if (!found) continue;  // An earlier callback has completed it.
-        const Append& append = *found;
-        if (append.sent_to != cluster::kNobody) core_.room.remove(append.batch.data.size());
-        answer(append, {.outcome = AppendOutcome::kFailed, .status = broker_closed()});
+        answer(*found, {.outcome = AppendOutcome::kFailed, .status = broker_closed()});
     }
+    forwarder_.close();
     core_.loop.cancel(std::exchange(clock_, 0));
 }
 
