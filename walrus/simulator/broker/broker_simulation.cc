@@ -7,6 +7,7 @@
 #include "walrus/simulator/broker/checkers/health_checker.h"
 #include "walrus/simulator/broker/checkers/report_checker.h"
 #include "walrus/simulator/broker/compaction_workload.h"
+#include "walrus/simulator/broker/conversion.h"
 #include "walrus/simulator/broker/expiry_workload.h"
 #include "walrus/simulator/broker/fault_injector.h"
 #include "walrus/simulator/broker/fetch_workload.h"
@@ -223,6 +224,8 @@ SimulationOptions options_for_seed(std::uint64_t seed) {
         if (random.chance(1, 6)) workloads.insert(kDiskOperator);
     }
     if (options.has_object_store) add_object_store(options);
+    options.converts_older_data =
+        options.first_cluster_version == 0 && options.brokers >= 3 && random.chance(1, 10);
     return options;
 }
 
@@ -246,6 +249,7 @@ std::string describe(const SimulationOptions& options) {
     for (const WorkloadKind kind : options.workloads)
         text.append(", ").append(kWorkloadNames.at(static_cast<std::size_t>(kind)));
     if (options.has_object_store) text += ", object store";
+    if (options.converts_older_data) text += ", after a conversion";
     if (options.first_cluster_version != 0)
         text += fmt::format(", from cluster version {}", options.first_cluster_version);
     return text;
@@ -262,7 +266,8 @@ SimulationResult simulate(const SimulationOptions& options) {
     SimulationResult result;
     BrokerCluster cluster(context, options.brokers, settings, bucket ? &*bucket : nullptr,
                           options.replicas);
-    const bool is_formed = cluster.form();
+    const bool is_formed =
+        cluster.form() && (!options.converts_older_data || convert_older_data(cluster));
     if (is_formed && options.gray_failure)
         run_with_gray_failure(*options.gray_failure, cluster);
     else if (is_formed)

@@ -67,6 +67,7 @@ struct SimulationOptions {
     // The build with which all brokers start.  If it is not the newest, they are upgraded and
     // rolled back during the run.  0 stands for the newest build.
     std::uint32_t first_cluster_version = 0;
+    bool converts_older_data = false;              // The run begins as conversion.h describes.
     std::uint64_t mean_fault_interval_ms = 1'000;  // 0 disables faults.
     // If set, only the planned faults with these numbers are injected.
     std::optional<std::vector<std::uint32_t>> only_faults = {};

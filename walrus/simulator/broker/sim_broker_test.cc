@@ -251,6 +251,7 @@ std::set<std::string_view> required_events() {
                                          "tiering turned on",
                                          "buckets found free of deleted records",
                                          "partitions with remote history",
+                                         "conversions of older data",
                                          "rollbacks accepted",
                                          "rollbacks rejected",
                                          "frames checked for an older release"};
