@@ -13,7 +13,7 @@ option(WALRUS_UNITY "Compile a room's sources a few at a time: faster from nothi
 option(WALRUS_INSTALL "Install libraries, headers and package files" ${PROJECT_IS_TOP_LEVEL})
 option(WALRUS_WERROR "Treat warnings in our code as errors, as the presets of check.sh do" OFF)
 option(WALRUS_USE_MOLD "Link with mold if it is installed, as the presets of check.sh do" OFF)
-set(WALRUS_COLD_FLAGS -O1 CACHE STRING "Optimisation of what never runs while something is measured")
+set(WALRUS_COLD_FLAGS -O1 CACHE STRING "Optimisation of the code that is not on the data path")
 set(WALRUS_SANITIZE "" CACHE STRING "Sanitizers for all our code, e.g. address,undefined")
 set(WALRUS_FUZZ_SECONDS 15 CACHE STRING "How long ctest runs each fuzzer")
 set(WALRUS_COMPARE_ROCKSDB AUTO CACHE STRING "Driver for RocksDB: AUTO, ON or OFF")

@@ -31,6 +31,7 @@ endif()
 
 add_executable(walrus-harness main.cc)
 walrus_target(walrus-harness COLD)
+walrus_link_optimised_first(walrus-harness)
 target_link_libraries(walrus-harness PRIVATE walrus::harness_cli walrus::harness_driver)
 if(WALRUS_HARNESS_PROOFS)
   target_link_libraries(walrus-harness PRIVATE walrus::harness_resilience)

@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # Builds walrusd as it was at an earlier commit, and prints the path of the program.  The upgrade
-# tests run it beside the current build.  It has the options of the preset gate, so the compiler
-# cache already has the modules that have not changed since then.
+# tests run it beside the current build.  It has the options of that commit's preset gate.
 #   build_release.sh [--unoptimized] COMMIT
 #     --unoptimized   compile with Clang and -O0, which is faster but useless for measurements
 set -euo pipefail

@@ -75,13 +75,11 @@ show_progress() {
     if [[ -t 1 ]]; then printf '\r\033[K'; fi
 }
 
-# The broker, the engine and the load generator are fully optimised.  Debug information, and
-# optimising the harness's reports and command line, would only cost time.
+# The flags are those of the quickstart and of check.sh, so the compiler cache serves all three.
 build() {
     local target=$1
     shift
-    if ! { cmake --preset harness -B build/compare -D CMAKE_CXX_FLAGS_RELWITHDEBINFO=-O2 \
-        -D WALRUS_COLD_FLAGS=-O0 -D WALRUS_HARNESS_PROOFS=$everything \
+    if ! { cmake --preset harness -B build/compare -D WALRUS_HARNESS_PROOFS=$everything \
         "$@" && NINJA_STATUS='[%f/%t] ' cmake --build build/compare --target "$target"; } 2>&1 |
         tee -a "$log" | show_progress "$target" >&2; then
         tail -n 40 "$log" >&2

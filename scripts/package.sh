@@ -104,7 +104,9 @@ build() {
         tree+=-archive
         options=(-DCMAKE_INSTALL_LIBDIR=lib "-DCMAKE_INSTALL_RPATH=$environment/lib")
     fi
+    # A package is built once and run often, so its cold code is optimised in full too.
     cmake -S "$source" -B "$tree" --preset "$preset" -DCMAKE_INSTALL_PREFIX=/usr "${options[@]}" \
+        -DWALRUS_COLD_FLAGS=-O2 "-DCMAKE_CXX_FLAGS_RELWITHDEBINFO=-O2 -g1" \
         -DWALRUS_COMPARE_UPSTREAM=OFF -DCMAKE_EXE_LINKER_FLAGS=-Wl,-z,relro,-z,now >/dev/null
     cmake --build "$tree" -j "$jobs"
     rm -rf "$stage"

@@ -28,7 +28,8 @@ constexpr const char* kEngineLoad = "walrus-engine-load";
 
 // As the preset `harness` has them: what others built with it comes from ccache.
 constexpr const char* kFlags =
-    "-G Ninja -DCMAKE_BUILD_TYPE=RelWithDebInfo -DCMAKE_CXX_FLAGS_RELWITHDEBINFO='-O2 -g1' "
+    "-G Ninja -DCMAKE_BUILD_TYPE=RelWithDebInfo -DCMAKE_CXX_FLAGS_RELWITHDEBINFO=-O2 "
+    "-DWALRUS_COLD_FLAGS=-Og "
     "-DWALRUS_UNITY=ON -DWALRUS_BUILD_TESTS=OFF -DWALRUS_BUILD_BENCH=OFF "
     "-DWALRUS_BUILD_HARNESS=OFF -DWALRUS_INSTALL=OFF";
 

@@ -1,14 +1,15 @@
 # What a room says about itself.
 #
-# walrus_room(name [COLD] ...) makes the library walrus::name, its test program, benches, fuzzers.
+# walrus_room(name [COLD|LIGHT] ...) makes the library walrus::name, its test program, benches, fuzzers.
 #   HEADERS            what others may include: installed, and each must compile alone; a header
 #                      that is not named is private to its folder and the subfolders
 #   SOURCES            its .cc files; all paths are relative to the room's folder
 #   DEPS               public dependencies;  PRIVATE_DEPS those that its headers do not show
 #   TESTS, TEST_DEPS   one test program walrus_<name>_test, registered test by test; WALRUS_UNITY
 #                      compiles tests together, too: what they name at file level is theirs alone
-#   COLD               never runs while something is measured: need not be optimised in full, and
-#                      compiles in two thirds of the time
+#   COLD               the module is not on the data path, and is compiled with WALRUS_COLD_FLAGS
+#   COLD_SOURCES       further .cc files of which the same is true
+#   LIGHT              the module is a checker or a simulation, and is compiled with -O1
 #   LABEL              ctest label of TESTS: unit (default), sim, stress or system
 #   BENCHES            one program each, linked with Google Benchmark; ctest runs a smoke of each
 #   FUZZERS            one libFuzzer program each; ctest runs each for WALRUS_FUZZ_SECONDS
@@ -18,6 +19,8 @@
 #
 # walrus_use_mutants(program...) links test programs with the mutants (walrus/base/mutant.h) of all
 # libraries that they use.  Those libraries must be named as walrus::name.
+#
+# walrus_link_optimised_first(program) keeps cold code from slowing the program's data path down.
 
 include(GoogleTest)
 
@@ -28,8 +31,7 @@ if(WALRUS_SANITIZE)
 endif()
 
 add_library(walrus_warnings INTERFACE)
-target_compile_options(walrus_warnings INTERFACE -Wall -Wextra -Wpedantic -Wshadow -Wconversion
-                                                 $<$<BOOL:${WALRUS_WERROR}>:-Werror>)
+target_compile_options(walrus_warnings INTERFACE -Wall -Wextra -Wpedantic -Wshadow -Wconversion)
 
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13)
   # These versions wrongly report the storage of empty optionals and of variants as uninitialised.
@@ -71,11 +73,12 @@ endif()
 if(WALRUS_SANITIZE)
   set(walrus_hot_options $<$<CONFIG:Debug>:-O1>)
 endif()
-set(walrus_cold_options $<$<CONFIG:RelWithDebInfo>:${WALRUS_COLD_FLAGS}>)
+set(walrus_light_options $<$<CONFIG:RelWithDebInfo>:-O1>)
 # With -Og, GCC no longer sees which paths are impossible, and reports values on them as
 # uninitialised.
-set(walrus_test_options $<$<CONFIG:RelWithDebInfo>:-Og>
-                        $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
+set(walrus_og_warnings $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
+set(walrus_cold_options $<$<CONFIG:RelWithDebInfo>:${WALRUS_COLD_FLAGS}> ${walrus_og_warnings})
+set(walrus_test_options "$<$<CONFIG:RelWithDebInfo>:-Og;-g0>" ${walrus_og_warnings})
 
 # Most of the compiler's work is reading headers and instantiating their templates.  WALRUS_UNITY
 # does that once for a batch of files, and precompiles the headers that nearly every file includes.
@@ -97,18 +100,19 @@ if(WALRUS_UNITY)
   target_compile_options(walrus_headers PRIVATE ${walrus_hot_options})
   walrus_common_headers(walrus_cold_headers "" ${common})
   target_compile_options(walrus_cold_headers PRIVATE ${walrus_cold_options})
+  walrus_common_headers(walrus_light_headers "" ${common})
+  target_compile_options(walrus_light_headers PRIVATE ${walrus_light_options})
   if(WALRUS_BUILD_TESTS)
     walrus_common_headers(walrus_test_headers GTest::gmock ${common} <gmock/gmock.h>)
     target_compile_options(walrus_test_headers PRIVATE ${walrus_test_options})
     walrus_common_headers(walrus_sim_headers GTest::gmock ${common} <gmock/gmock.h>)
-    target_compile_options(walrus_sim_headers PRIVATE ${walrus_cold_options} ${walrus_hot_options})
+    target_compile_options(walrus_sim_headers PRIVATE ${walrus_light_options} ${walrus_hot_options})
   endif()
 endif()
 
 # Gives the sources of a target to the compiler in batches.  CMake's own batches name their sources
 # by absolute paths, so that ccache would know nothing in another clone.  Left out are sources that
-# say so (SKIP_UNITY_BUILD_INCLUSION) or have flags of their own.  Sources with the same property
-# WALRUS_BATCH form one batch.
+# say so (SKIP_UNITY_BUILD_INCLUSION) or have flags of their own.
 function(walrus_batch_sources target)
   get_target_property(size ${target} WALRUS_BATCH_SIZE)
   if(NOT size)
@@ -119,7 +123,6 @@ function(walrus_batch_sources target)
   get_target_property(sources ${target} SOURCES)
   set(alone)
   set(together)
-  set(named_batches)
   foreach(source IN LISTS sources)
     if(source MATCHES "^\\$<TARGET_OBJECTS:")
       list(APPEND alone ${source})
@@ -138,32 +141,28 @@ function(walrus_batch_sources target)
     if(special OR made OR NOT ours OR NOT source MATCHES "\\.cc$")
       list(APPEND alone ${source})
     else()
-      get_source_file_property(name ${source} TARGET_DIRECTORY ${target} WALRUS_BATCH)
       cmake_path(RELATIVE_PATH source BASE_DIRECTORY ${PROJECT_SOURCE_DIR})
-      if(name)
-        list(APPEND named_batches ${name})
-        list(APPEND batch_${name} ${source})
-      else()
-        list(APPEND together ${source})
-      endif()
+      list(APPEND together ${source})
     endif()
   endforeach()
 
   set(number 0)
+  math(EXPR largest "${size} * 3 / 2")
   while(together)
-    list(SUBLIST together 0 ${size} batch_${number})
-    list(REMOVE_ITEM together ${batch_${number}})
-    list(APPEND named_batches ${number})
+    # Each batch instantiates the same templates again, so a small rest joins the previous batch.
+    list(LENGTH together left)
+    if(left LESS_EQUAL largest)
+      set(size ${left})
+    endif()
+    list(SUBLIST together 0 ${size} batch)
+    list(REMOVE_ITEM together ${batch})
+    list(TRANSFORM batch REPLACE "(.+)" "#include \"\\1\"\n")
+    list(JOIN batch "" content)
+    set(file ${build_folder}/${target}_batch_${number}.cc)
     math(EXPR number "${number} + 1")
-  endwhile()
-  list(REMOVE_DUPLICATES named_batches)
-  foreach(name IN LISTS named_batches)
-    list(TRANSFORM batch_${name} REPLACE "(.+)" "#include \"\\1\"\n")
-    list(JOIN batch_${name} "" content)
-    set(file ${build_folder}/${target}_batch_${name}.cc)
     file(CONFIGURE OUTPUT ${file} CONTENT "${content}" @ONLY)
     list(APPEND alone ${file})
-  endforeach()
+  endwhile()
   set_target_properties(${target} PROPERTIES SOURCES "${alone}")
   target_include_directories(${target} PRIVATE ${PROJECT_SOURCE_DIR})
 endfunction()
@@ -179,11 +178,14 @@ if(WALRUS_UNITY)
   cmake_language(DEFER DIRECTORY ${PROJECT_SOURCE_DIR} CALL walrus_batch_all_sources)
 endif()
 
-# What every target of ours has in common.  COLD: as for a room.  HEADERS: the common ones it takes.
+# What every target of ours has in common.  COLD, LIGHT: as for a module.  HEADERS: the target whose
+# precompiled headers it takes.
 function(walrus_target target)
-  cmake_parse_arguments(TARGET "COLD" "HEADERS" "" ${ARGN})
+  cmake_parse_arguments(TARGET "COLD;LIGHT" "HEADERS" "" ${ARGN})
   if(NOT TARGET_HEADERS AND TARGET_COLD)
     set(TARGET_HEADERS walrus_cold_headers)
+  elseif(NOT TARGET_HEADERS AND TARGET_LIGHT)
+    set(TARGET_HEADERS walrus_light_headers)
   elseif(NOT TARGET_HEADERS)
     set(TARGET_HEADERS walrus_headers)
     target_compile_options(${target} PRIVATE ${walrus_hot_options})
@@ -204,6 +206,13 @@ function(walrus_target target)
   target_compile_options(${target} PRIVATE -ffile-prefix-map=${PROJECT_SOURCE_DIR}/=)
   if(TARGET_COLD)
     target_compile_options(${target} PRIVATE ${walrus_cold_options})
+  elseif(TARGET_LIGHT)
+    target_compile_options(${target} PRIVATE ${walrus_light_options})
+  endif()
+  if(WALRUS_WERROR)
+    set_property(TARGET ${target} PROPERTY CXX_COMPILER_LAUNCHER
+                 ${PROJECT_SOURCE_DIR}/scripts/cmake/reject_warnings.sh
+                 ${CMAKE_CXX_COMPILER_LAUNCHER})
   endif()
   if(WALRUS_USE_MOLD AND WALRUS_HAVE_MOLD)
     # A linker that forks would hide its CPU time from scripts/check.sh.
@@ -246,14 +255,13 @@ function(walrus_test program)
   add_dependencies(walrus_${TEST_LABEL}_programs ${program})
   if(TEST_LABEL STREQUAL sim)
     # Simulations and searches spend much of their time in the test's own code.
-    walrus_target(${program} COLD HEADERS walrus_sim_headers)
+    walrus_target(${program} LIGHT HEADERS walrus_sim_headers)
     target_compile_options(${program} PRIVATE ${walrus_hot_options})
   else()
     # The code under test is optimised in full.  The tests take longer to compile than to run.
     walrus_target(${program} HEADERS walrus_test_headers)
     target_compile_options(${program} PRIVATE ${walrus_test_options})
   endif()
-  target_compile_options(${program} PRIVATE $<$<CONFIG:RelWithDebInfo>:-g1>)
   if(WALRUS_UNITY)
     set_target_properties(${program} PROPERTIES WALRUS_BATCH_SIZE 18)
   endif()
@@ -313,6 +321,12 @@ function(walrus_use_mutants)
   set_property(TARGET ${ARGN} APPEND PROPERTY COMPILE_DEFINITIONS WALRUS_MUTANTS)
 endfunction()
 
+# The linker keeps the first copy of each inline function, which must not be that of a cold object.
+# So the optimised objects of all modules that the program uses come first on its command line.
+function(walrus_link_optimised_first program)
+  set_property(TARGET ${program} PROPERTY WALRUS_OPTIMISED_FIRST ON)
+endfunction()
+
 # Sets `result` to those of the sources that call mutant_on().
 function(walrus_find_switches result)
   set(found)
@@ -326,26 +340,41 @@ function(walrus_find_switches result)
 endfunction()
 
 function(walrus_room name)
-  cmake_parse_arguments(ROOM "COLD" "LABEL"
-    "HEADERS;SOURCES;DEPS;PRIVATE_DEPS;TESTS;TEST_DEPS;BENCHES;FUZZERS" ${ARGN})
+  cmake_parse_arguments(ROOM "COLD;LIGHT" "LABEL"
+    "HEADERS;SOURCES;COLD_SOURCES;DEPS;PRIVATE_DEPS;TESTS;TEST_DEPS;BENCHES;FUZZERS" ${ARGN})
   set(target walrus_${name})
-  walrus_find_switches(switched ${ROOM_SOURCES})
+  walrus_find_switches(switched ${ROOM_SOURCES} ${ROOM_COLD_SOURCES})
   list(REMOVE_ITEM ROOM_SOURCES "" ${switched})
+  list(REMOVE_ITEM ROOM_COLD_SOURCES "" ${switched})
   add_library(${target} STATIC ${ROOM_SOURCES})
   target_sources(${target} PUBLIC FILE_SET HEADERS BASE_DIRS ${PROJECT_SOURCE_DIR}
                  FILES ${ROOM_HEADERS})
   set_target_properties(${target} PROPERTIES EXPORT_NAME ${name}
                         VERIFY_INTERFACE_HEADER_SETS ON)
   set(parts ${target})
+  set(objects $<TARGET_OBJECTS:${target}>)
+  set(cold_objects)
+  if(ROOM_COLD_SOURCES)
+    add_library(${target}_cold OBJECT ${ROOM_COLD_SOURCES})
+    set(cold_objects $<TARGET_OBJECTS:${target}_cold>)
+    target_sources(${target} PRIVATE ${cold_objects})
+    list(APPEND parts ${target}_cold)
+  endif()
   if(switched)
     add_library(${target}_switched OBJECT ${switched})
     target_sources(${target} PRIVATE $<TARGET_OBJECTS:${target}_switched>)
     list(APPEND parts ${target}_switched)
+    list(APPEND objects $<TARGET_OBJECTS:${target}_switched>)
+  endif()
+  if(NOT ROOM_COLD AND NOT ROOM_LIGHT)
+    target_link_options(${target} INTERFACE
+      "$<BUILD_INTERFACE:$<$<BOOL:$<TARGET_PROPERTY:WALRUS_OPTIMISED_FIRST>>:${objects}>>")
   endif()
   if(switched AND WALRUS_BUILD_TESTS)
     # This library shares the objects of the sources without a switch.  Each program links either
     # it or the ordinary library, never both.
-    add_library(${target}_mutants STATIC EXCLUDE_FROM_ALL ${switched} $<TARGET_OBJECTS:${target}>)
+    add_library(${target}_mutants STATIC EXCLUDE_FROM_ALL ${switched} $<TARGET_OBJECTS:${target}>
+                                                          ${cold_objects})
     target_compile_definitions(${target}_mutants PRIVATE WALRUS_MUTANTS)
     list(APPEND parts ${target}_mutants)
     add_library(${target}_choice INTERFACE)
@@ -356,8 +385,10 @@ function(walrus_room name)
     add_library(walrus::${name} ALIAS ${target})
   endif()
   foreach(part IN LISTS parts)
-    if(ROOM_COLD)
+    if(ROOM_COLD OR part STREQUAL "${target}_cold")
       walrus_target(${part} COLD)
+    elseif(ROOM_LIGHT)
+      walrus_target(${part} LIGHT)
     else()
       walrus_target(${part})
     endif()

@@ -1,19 +1,3 @@
-set(remote_sources
-  remote/bucket.cc remote/bucket_owner.cc remote/checkpoint_format.cc remote/checkpoint_reader.cc
-  remote/checkpoint_writer.cc remote/cleaner.cc remote/cluster_cut.cc remote/extent_cache.cc
-  remote/extent_damage.cc remote/location_check.cc remote/object_commit.cc remote/object_filler.cc
-  remote/object_format.cc remote/offloader.cc remote/partition_cuts.cc remote/remote_context.cc
-  remote/remote_reader.cc remote/remote_storage.cc remote/restore.cc remote/tiering_plan.cc
-  remote/topic_restorer.cc remote/uploader.cc remote/topics/history_loader.cc
-  remote/topics/stored_topic.cc remote/upkeep/bucket_scrubber.cc remote/upkeep/replica_discarder.cc
-  remote/upkeep/checkpoint_expiry.cc remote/upkeep/object_rewrite.cc remote/upkeep/recaller.cc
-  remote/upkeep/rewriter.cc remote/writer_fence.cc)
-set(remote_tests
-  remote/bucket_safety_test.cc remote/bucket_test.cc remote/extent_cache_test.cc
-  remote/object_format_test.cc remote/restore_test.cc remote/tiering_test.cc
-  remote/topics/topic_restore_test.cc remote/upkeep/upkeep_test.cc remote/writer_fence_test.cc)
-set_source_files_properties(${remote_sources} ${remote_tests} PROPERTIES WALRUS_BATCH remote)
-
 walrus_room(broker
   HEADERS broker.h broker_options.h call_codec.h cluster_broker.h cluster_notebook.h core.h
           counters.h latency_histogram.h notes.h outcomes.h proposer.h timed_env.h turns.h types.h
@@ -48,46 +32,53 @@ walrus_room(broker
           share/share_config.h share/share_context.h share/share_coordinator.h share/share_group.h
           share/share_groups.h share/share_options.h share/share_request.h share/share_sessions.h
           share/state_writer.h groups/group_operations.h
-  SOURCES partition/abort_search.cc topics/assignments.cc groups/target_assignment.cc
-          partition/batch_cursor.cc call_codec.cc cluster_broker.cc topics/cluster_configs.cc
-          compaction/compaction.cc compaction/compaction_plan.cc compaction/compactor.cc
-          groups/consumer_group.cc groups/consumer_group_image.cc partition/expiry.cc
-          partition/expiry_search.cc
-          groups/group.cc groups/group_image.cc groups/group_kept.cc upgrade/group_offsets.cc
-          groups/groups.cc groups/groups_consumer.cc groups/kept_groups.cc compaction/key_sieve.cc
-          upgrade/offset_record.cc groups/offsets.cc outcomes.cc partition/partition.cc
+  SOURCES call_codec.cc call_router.cc cluster_broker.cc compaction/compaction.cc
+          compaction/compaction_plan.cc compaction/compactor.cc compaction/key_sieve.cc
+          groups/consumer_group.cc groups/consumer_group_host.cc groups/consumer_group_image.cc
+          groups/group.cc groups/group_image.cc groups/group_kept.cc groups/group_operations.cc
+          groups/group_world.cc groups/groups.cc groups/groups_consumer.cc groups/kept_groups.cc
+          groups/offset_expiry.cc groups/offset_writer.cc groups/offsets.cc groups/offsets_feed.cc
+          groups/target_assignment.cc groups/topic_lists.cc leader_probe.cc outcomes.cc
+          partition/abort_search.cc partition/append_forwarder.cc partition/batch_cursor.cc
+          partition/end_reader.cc partition/expiry.cc partition/expiry_search.cc
+          partition/fetch_gaps.cc partition/partition.cc partition/partition_appender.cc
           partition/partition_reader.cc partition/partition_transactions.cc
-          partition/partition_trim.cc partition/placed_batches.cc proposer.cc text/put_queue.cc
-          partition/reader.cc text/records.cc text/shared_cursor.cc partition/time_index.cc
-          partition/time_search.cc timed_env.cc topics/topic_config_table.cc topics/topic_admin.cc
-          topics/topic_uuids.cc topics/data_directories.cc topics/topic_finisher.cc
-          topics/pending_change.cc topics/topic_checks.cc topics/topic_conversion.cc
-          topics/topic_defaults.cc topics/topic_requests.cc topics/topic_updater.cc
-          transactions/transaction.cc
-          transactions/forced_abort.cc transactions/pending_offsets.cc
-          transactions/transactional_ids.cc transactions/open_transaction_index.cc
-          transactions/transactional_id_removal.cc
-          transactions/transaction_coordinator.cc transactions/transaction_views.cc types.cc
-          partition/waiting_room.cc worker_pool.cc groups/offsets_feed.cc partition/tail_cache.cc
-          partition/fetch_gaps.cc partition/record_validation.cc partition/replica_status.cc
-          partition/partition_appender.cc partition/partition_watches.cc
-          partition/replica_selector.cc partition/read_leases.cc topics/reassignments.cc
-          transactions/implicit_adds.cc groups/migration/classic_members.cc
-          groups/migration/consumer_protocol.cc groups/migration/protocol_change.cc
-          topics/start_offsets.cc transactions/transaction_requests.cc
-          groups/consumer_group_host.cc groups/group_world.cc groups/offset_expiry.cc
-          groups/offset_writer.cc groups/topic_lists.cc
-          partition/partition_view.cc shards/shard_broker.cc shards/shard_client.cc
-          shards/partition_directory.cc shards/cluster_loop_broker.cc
-          ${remote_sources}
-          topics/remote_configs.cc
-          share/batch_run.cc share/dead_letters.cc share/delivery_window.cc share/share_config.cc
-          share/share_context.cc share/share_coordinator.cc share/share_exchange.cc
-          share/share_group.cc share/share_groups.cc share/share_partition.cc
-          share/share_sessions.cc share/state_writer.cc
-          groups/group_operations.cc share/share_operations.cc transactions/markers.cc
-          leader_probe.cc partition/recompressor.cc partition/end_reader.cc call_router.cc
-          partition/transaction_waits.cc partition/append_forwarder.cc
+          partition/partition_trim.cc partition/partition_view.cc partition/partition_watches.cc
+          partition/placed_batches.cc partition/read_leases.cc partition/reader.cc
+          partition/recompressor.cc partition/record_validation.cc partition/replica_selector.cc
+          partition/replica_status.cc partition/tail_cache.cc partition/time_index.cc
+          partition/time_search.cc partition/transaction_waits.cc partition/waiting_room.cc
+          proposer.cc remote/bucket.cc remote/checkpoint_format.cc remote/checkpoint_writer.cc
+          remote/cleaner.cc remote/cluster_cut.cc remote/extent_cache.cc remote/object_commit.cc
+          remote/object_filler.cc remote/object_format.cc remote/offloader.cc
+          remote/partition_cuts.cc remote/remote_context.cc remote/remote_reader.cc
+          remote/remote_storage.cc remote/tiering_plan.cc remote/uploader.cc
+          shards/cluster_loop_broker.cc shards/partition_directory.cc shards/shard_broker.cc
+          shards/shard_client.cc share/batch_run.cc share/dead_letters.cc share/delivery_window.cc
+          share/share_config.cc share/share_context.cc share/share_coordinator.cc
+          share/share_exchange.cc share/share_group.cc share/share_groups.cc
+          share/share_operations.cc share/share_partition.cc share/share_sessions.cc
+          share/state_writer.cc text/put_queue.cc text/records.cc text/shared_cursor.cc timed_env.cc
+          topics/cluster_configs.cc topics/reassignments.cc topics/topic_config_table.cc
+          topics/topic_uuids.cc transactions/implicit_adds.cc transactions/markers.cc
+          transactions/open_transaction_index.cc transactions/pending_offsets.cc
+          transactions/transaction.cc transactions/transaction_coordinator.cc
+          transactions/transaction_requests.cc transactions/transaction_views.cc
+          transactions/transactional_id_removal.cc transactions/transactional_ids.cc types.cc
+          worker_pool.cc
+  COLD_SOURCES
+          groups/migration/classic_members.cc groups/migration/consumer_protocol.cc
+          groups/migration/protocol_change.cc remote/bucket_owner.cc remote/checkpoint_reader.cc
+          remote/extent_damage.cc remote/location_check.cc remote/restore.cc
+          remote/topic_restorer.cc remote/topics/history_loader.cc remote/topics/stored_topic.cc
+          remote/upkeep/bucket_scrubber.cc remote/upkeep/checkpoint_expiry.cc
+          remote/upkeep/object_rewrite.cc remote/upkeep/recaller.cc
+          remote/upkeep/replica_discarder.cc remote/upkeep/rewriter.cc remote/writer_fence.cc
+          topics/assignments.cc topics/data_directories.cc topics/pending_change.cc
+          topics/remote_configs.cc topics/start_offsets.cc topics/topic_admin.cc
+          topics/topic_checks.cc topics/topic_conversion.cc topics/topic_defaults.cc
+          topics/topic_finisher.cc topics/topic_requests.cc topics/topic_updater.cc
+          transactions/forced_abort.cc upgrade/group_offsets.cc upgrade/offset_record.cc
   DEPS    walrus::base walrus::cluster_member walrus::cluster_segments walrus::env walrus::net
           walrus::objectstore walrus::protocol walrus::records walrus::wal
   PRIVATE_DEPS fmt::fmt
@@ -109,7 +100,9 @@ walrus_room(broker
           topics/topics_test.cc topics/topic_admin_test.cc topics/topic_updater_test.cc
           topics/requested_configs_test.cc groups/metadata_limit_test.cc
           shards/shards_test.cc
-          ${remote_tests}
+          remote/bucket_safety_test.cc remote/bucket_test.cc remote/extent_cache_test.cc
+          remote/object_format_test.cc remote/restore_test.cc remote/tiering_test.cc
+          remote/topics/topic_restore_test.cc remote/upkeep/upkeep_test.cc remote/writer_fence_test.cc
           share/share_test.cc groups/group_operations_test.cc cluster_notebook_test.cc
           compaction/lost_outputs_test.cc compaction/compaction_plan_test.cc
           cancel_scope_test.cc peer_questions_test.cc

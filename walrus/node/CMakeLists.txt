@@ -4,42 +4,38 @@ add_subdirectory(text)
 
 # Puts things together and answers the admin: what is measured runs in the rooms below.
 walrus_room(node
-  SOURCES admin/admin_access.cc admin/admin_documents.cc admin/admin_metrics.cc
-          admin/admin_server.cc config/config.cc config/config_check.cc config/config_file.cc
-          disk_facts.cc disk_watch.cc config/door_settings.cc admin/exposition.cc
-          admin/group_metrics.cc config/group_settings.cc
-          admin/log_metrics.cc log_output.cc admin/process_facts.cc ready_watch.cc config/reload.cc
-          config/kafka_options.cc
-          server.cc service_manager.cc admin/status_page.cc storage.cc config/security_warnings.cc
-          admin/survey.cc config/environment.cc config/settings.cc
-          admin/allowed_hosts.cc admin/http_connection.cc admin/http_framer.cc
-          admin/http_listener.cc admin/limit_usage.cc admin/thread_metrics.cc
-          cluster/upgrade/adoption.cc cluster/cluster_facts.cc cluster/cluster_storage.cc
+  SOURCES admin/admin_metrics.cc admin/admin_server.cc admin/authentication_metrics.cc
+          admin/exposition.cc admin/group_metrics.cc admin/http_body_stream.cc
+          admin/http_connection.cc admin/http_framer.cc admin/http_listener.cc admin/http_message.cc
+          admin/http_router.cc admin/listings.cc admin/log_metrics.cc admin/partition_metrics.cc
+          admin/thread_metrics.cc cluster/client_fence.cc cluster/cluster_storage.cc
+          cluster/member_metrics.cc disk_watch.cc log_output.cc memory/memory_manager.cc
+          platform/system_platform.cc remote/object_store_host.cc server.cc storage.cc
+  COLD_SOURCES
+          admin/admin_access.cc admin/admin_audit.cc admin/admin_documents.cc admin/admin_gate.cc
+          admin/admin_page.cc admin/allowed_hosts.cc admin/backup_endpoints.cc
+          admin/host_token_file.cc admin/limit_usage.cc admin/process_facts.cc admin/status_page.cc
+          admin/survey.cc advertised_addresses.cc cgroups.cc cluster/cluster_facts.cc
+          cluster/member_pages.cc cluster/open_storage.cc cluster/operations.cc
+          cluster/peer_authentication.cc cluster/peer_options.cc cluster/rack_check.cc
+          cluster/repair_progress.cc cluster/scrub_report.cc cluster/space_check.cc
+          cluster/stop_check.cc cluster/trace_page.cc cluster/upgrade/adoption.cc
           cluster/upgrade/lone_catalogue.cc cluster/upgrade/lone_node.cc
-          cluster/upgrade/lone_producers.cc cluster/member_metrics.cc cluster/member_pages.cc
-          cluster/open_storage.cc cluster/operations.cc cluster/peer_options.cc
-          cluster/peer_authentication.cc config/peer_credentials.cc
-          cluster/client_fence.cc cluster/rack_check.cc cluster/repair_progress.cc
-          cluster/scrub_report.cc
-          cluster/stop_check.cc cluster/trace_page.cc cluster/version_admin.cc
-          memory/memory_limit.cc memory/memory_manager.cc memory/memory_plan.cc
-          memory/memory_report.cc memory/ring_size.cc cgroups.cc usable_cores.cc
-          admin/http_message.cc admin/http_router.cc config/ephemeral.cc
-          config/maintenance_settings.cc config/object_store_settings.cc
-          remote/object_store_host.cc remote/object_store_report.cc remote/object_store_routes.cc
-          remote/bucket_operations.cc remote/checkpoint_listing.cc remote/checkpoint_verification.cc
-          admin/authentication_metrics.cc config/oauth_settings.cc
-          config/share_settings.cc admin/backup_endpoints.cc
-          cluster/space_check.cc config/file_watcher.cc config/listener_security.cc reloader.cc
-          config/accepted_acl_file.cc config/client_security.cc config/security_files.cc
-          seeds/predecessor_removal.cc seeds/seeded_start.cc seeds/stored_identity.cc
+          cluster/upgrade/lone_producers.cc cluster/version_admin.cc config/accepted_acl_file.cc
+          config/authorizer_settings.cc config/client_security.cc config/config.cc
+          config/config_check.cc config/config_file.cc config/door_settings.cc config/environment.cc
+          config/ephemeral.cc config/file_watcher.cc config/group_settings.cc
+          config/kafka_options.cc config/listener_security.cc config/logging_settings.cc
+          config/maintenance_settings.cc config/oauth_settings.cc config/object_store_settings.cc
+          config/peer_credentials.cc config/reload.cc config/security_files.cc
+          config/security_warnings.cc config/settings.cc config/share_settings.cc disk_facts.cc
+          memory/memory_limit.cc memory/memory_plan.cc memory/memory_report.cc memory/ring_size.cc
           properties/bitnami.cc properties/endpoints.cc properties/jaas.cc properties/membership.cc
           properties/property_map.cc properties/property_table.cc properties/security.cc
-          properties/sources.cc properties/translation.cc config/authorizer_settings.cc
-          platform/system_platform.cc
-          admin/admin_page.cc admin/http_body_stream.cc admin/listings.cc admin/partition_metrics.cc
-          advertised_addresses.cc config/logging_settings.cc
-          admin/admin_audit.cc admin/admin_gate.cc admin/host_token_file.cc
+          properties/sources.cc properties/translation.cc ready_watch.cc reloader.cc
+          remote/bucket_operations.cc remote/checkpoint_listing.cc remote/checkpoint_verification.cc
+          remote/object_store_report.cc remote/object_store_routes.cc seeds/predecessor_removal.cc
+          seeds/seeded_start.cc seeds/stored_identity.cc service_manager.cc usable_cores.cc
   DEPS    walrus::base walrus::broker walrus::env walrus::net walrus::node_access walrus::node_kafka
           walrus::node_text walrus::protocol walrus::records walrus::wal
   PRIVATE_DEPS fmt::fmt nlohmann_json::nlohmann_json tomlplusplus::tomlplusplus PkgConfig::zlib
@@ -63,7 +59,8 @@ endif()
 
 # --- walrusd ---
 add_executable(walrusd main.cc)
-walrus_target(walrusd)
+walrus_target(walrusd COLD)
+walrus_link_optimised_first(walrusd)
 target_link_libraries(walrusd PRIVATE walrus::node CLI11::CLI11 fmt::fmt)
 if(WALRUS_INSTALL)
   include(GNUInstallDirs)

@@ -19,7 +19,7 @@ add_library(walrus_sim_platform STATIC EXCLUDE_FROM_ALL
   broker/platform/sim_listener.cc broker/platform/sim_platform.cc broker/platform/uplink.cc
   broker/sim_context.cc broker/broker_host.cc broker/broker_cluster.cc broker/client_connection.cc
   broker/checkers/version_checker.cc)
-walrus_target(walrus_sim_platform COLD)
+walrus_target(walrus_sim_platform LIGHT)
 target_link_libraries(walrus_sim_platform PUBLIC walrus::node walrus::testing fmt::fmt)
 
 if(WALRUS_BUILD_TESTS)

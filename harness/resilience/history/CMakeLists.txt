@@ -1,4 +1,4 @@
-walrus_room(harness_history COLD
+walrus_room(harness_history LIGHT
   HEADERS group_deliveries.h history.h history_checker.h history_writer.h recovery.h
           curves.h flatness.h validity.h power_cut.h loss_explanation.h operation_checker.h
   SOURCES group_deliveries.cc history_checker.cc history_reader.cc history_writer.cc recovery.cc

@@ -6,23 +6,22 @@ walrus_room(cluster_member
           disks/replica_location.h voter_selection.h jobs.h
           joining/join_message.h joining/seed_discovery.h
           joining/seed_registry.h
-  SOURCES joining/admission.cc calls.cc joining/claims.cc departure.cc joining/first_member.cc
-          joining/join_message.cc joining/joining.cc
-          member.cc member_file.cc member_impl.cc member_peers.cc operation_codec.cc operators.cc
-          proposals.cc
-          raft_host.cc raft_reads.cc segment_host.cc segment_reads.cc settings.cc
-          health/health_reporter.cc trace.cc version_upgrade.cc voter_selection.cc
-          scrub/replica_scrub.cc scrub/scrubber.cc min_in_sync_restorer.cc
-          snapshots/snapshot_taker.cc snapshots/snapshot_transfer.cc partition_host.cc
-          shards/shard.cc shards/shard_set.cc shards/storage_status.cc
-          shards/frame_router.cc shards/shard_map.cc disks/replica_mover.cc
-          disks/replica_placement.cc disks/shard_stores.cc disks/store_host.cc disks/store_layout.cc
-          joining/voter_changes.cc operations/decommissioner.cc operations/evacuation.cc
+  SOURCES calls.cc disks/replica_mover.cc disks/replica_placement.cc disks/shard_stores.cc
+          disks/space_monitor.cc disks/store_host.cc health/health_reporter.cc member.cc
+          member_impl.cc member_peers.cc partition_host.cc proposals.cc raft_host.cc raft_reads.cc
+          scrub/replica_scrub.cc scrub/scrubber.cc segment_host.cc segment_reads.cc
+          shards/frame_router.cc shards/shard.cc shards/shard_map.cc shards/shard_set.cc
+          shards/storage_status.cc snapshots/snapshot_taker.cc snapshots/snapshot_transfer.cc
+          trace.cc
+  COLD_SOURCES
+          departure.cc disks/reserve_file.cc disks/store_layout.cc joining/admission.cc
+          joining/claims.cc joining/first_member.cc joining/join_message.cc joining/joining.cc
+          joining/seed_discovery.cc joining/seed_registry.cc joining/voter_changes.cc member_file.cc
+          member_registration.cc min_in_sync_restorer.cc operation_codec.cc
+          operations/decommissioner.cc operations/evacuation.cc operations/lost_replicas.cc
           operations/power_failure_notice.cc operations/removal_checks.cc operations/seal_preview.cc
-          operations/unclean_sealer.cc
-          operations/lost_replicas.cc
-          disks/reserve_file.cc disks/space_monitor.cc joining/seed_discovery.cc
-          joining/seed_registry.cc member_registration.cc
+          operations/unclean_sealer.cc operators.cc settings.cc version_upgrade.cc
+          voter_selection.cc
   DEPS    walrus::base walrus::cluster_segments walrus::env walrus::net walrus::net_peers
           walrus::raft walrus::raft_storage
           walrus::cluster_store walrus::wal

@@ -30,7 +30,7 @@ public:
     template <class Value>
     void sample(const Labels& labels, Value value, std::string_view suffix = "") {
         add_name(labels, suffix);
-        fmt::format_to(std::back_inserter(text_), " {}\n", value);
+        text_ += fmt::format(" {}\n", value);  // format_to() would instantiate all of fmt here.
     }
     // A family with one sample.
     template <class Value>

@@ -1,21 +1,20 @@
 walrus_room(node_kafka
   HEADERS listener.h service.h users.h
-  SOURCES access_requests.cc cluster_requests.cc config_requests.cc consumer_group_requests.cc
-          errors.cc group_requests.cc kept_configs.cc layout_requests.cc log_dir_requests.cc
-          listener.cc
-          offset_requests.cc placement_requests.cc quota_throttle.cc sasl.cc topic_requests.cc
-          transaction_requests.cc user_requests.cc users.cc
-          groups/group_admin_requests.cc groups/reply_builder.cc producing/end_txn_guard.cc
-          connections/main_loop_requests.cc connections/kafka_connection.cc
-          connections/loop_service.cc service.cc memory/fetch_memory.cc
-          fetching/fetch.cc fetching/fetch_reply.cc fetching/fetch_round.cc
-          fetching/backlog_turns.cc
-          fetching/fetch_session.cc fetching/shard_reads.cc
-          producing/produce.cc producing/resends.cc producing/shard_appends.cc
-          share/share_fetch_requests.cc share/share_group_requests.cc
-          share/share_offset_requests.cc connections/admin_barrier.cc
-          configs/documentation.cc
-          audit/access_audit.cc audit/audited_changes.cc audit/group_audit.cc audit/topic_audit.cc
+  SOURCES audit/audited_changes.cc cluster_requests.cc connections/admin_barrier.cc
+          connections/kafka_connection.cc connections/loop_service.cc
+          connections/main_loop_requests.cc consumer_group_requests.cc errors.cc
+          fetching/backlog_turns.cc fetching/fetch.cc fetching/fetch_reply.cc
+          fetching/fetch_round.cc fetching/fetch_session.cc fetching/shard_reads.cc
+          group_requests.cc groups/group_admin_requests.cc groups/reply_builder.cc listener.cc
+          memory/fetch_memory.cc offset_requests.cc producing/end_txn_guard.cc producing/produce.cc
+          producing/resends.cc producing/shard_appends.cc quota_throttle.cc sasl.cc service.cc
+          share/share_fetch_requests.cc share/share_group_requests.cc transaction_requests.cc
+          users.cc
+  COLD_SOURCES
+          access_requests.cc audit/access_audit.cc audit/group_audit.cc audit/topic_audit.cc
+          config_requests.cc configs/documentation.cc kept_configs.cc layout_requests.cc
+          log_dir_requests.cc placement_requests.cc share/share_offset_requests.cc topic_requests.cc
+          user_requests.cc
   DEPS    walrus::base walrus::broker walrus::net walrus::node_access walrus::oauth
           walrus::protocol
   PRIVATE_DEPS fmt::fmt PkgConfig::re2

@@ -11,7 +11,7 @@ add_library(walrus_broker_simulator STATIC EXCLUDE_FROM_ALL
   pipeline_workload.cc checkers/checkpoint_image.cc checkers/checkpoint_checker.cc
   operator/bucket_operator.cc operator/purging_consumer.cc checkers/report_checker.cc
   operator/disk_operator.cc operator/report_workload.cc conversion.cc)
-walrus_target(walrus_broker_simulator COLD)
+walrus_target(walrus_broker_simulator LIGHT)
 target_link_libraries(walrus_broker_simulator PUBLIC walrus_sim_platform walrus::recovery
                       PRIVATE nlohmann_json::nlohmann_json)
 

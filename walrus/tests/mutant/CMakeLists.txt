@@ -2,7 +2,7 @@
 if(WALRUS_BUILD_TESTS)
   set(walrus ${PROJECT_SOURCE_DIR}/walrus)
   add_executable(walrusd-mutant mutant_main.cc defects.cc ${walrus}/node/main.cc)
-  walrus_target(walrusd-mutant)
+  walrus_target(walrusd-mutant COLD)
   set_target_properties(walrusd-mutant PROPERTIES
                         RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/walrus/node)
   set_source_files_properties(${walrus}/node/main.cc PROPERTIES SKIP_PRECOMPILE_HEADERS ON
