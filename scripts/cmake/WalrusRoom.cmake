@@ -1,6 +1,6 @@
 # What a room says about itself.
 #
-# walrus_room(name [COLD|LIGHT] ...) makes the library walrus::name, its test program, benches, fuzzers.
+# walrus_room(name [COLD|LIGHT] ...) makes the library walrus::name, its tests, benches, fuzzers.
 #   HEADERS            what others may include: installed, and each must compile alone; a header
 #                      that is not named is private to its folder and the subfolders
 #   SOURCES            its .cc files; all paths are relative to the room's folder

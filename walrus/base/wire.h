@@ -250,6 +250,11 @@ std::string encode(std::uint8_t version, const T& value) {
     return out;
 }
 
+// It is never inlined, so that the many instances of decode() share one copy.
+[[gnu::noinline]] inline Error malformed(const char* what) {
+    return {Errc::kCorruption, std::string("cluster codec: malformed ") + what};
+}
+
 // kCorruption: a version that is not among [oldest, newest], or not exactly one value.  `whole`
 // holds the bytes, if payloads may share them.
 template <class T>
@@ -264,7 +269,7 @@ Result<T> decode(std::uint8_t oldest, std::uint8_t newest, Bytes bytes, const ch
         reader(value);
         if (reader.done()) return value;
     }
-    return Error{Errc::kCorruption, std::string("cluster codec: malformed ") + what};
+    return malformed(what);
 }
 template <class T>
 Result<T> decode(std::uint8_t version, Bytes bytes, const char* what) {

@@ -102,7 +102,8 @@ walrus_room(broker
           shards/shards_test.cc
           remote/bucket_safety_test.cc remote/bucket_test.cc remote/extent_cache_test.cc
           remote/object_format_test.cc remote/restore_test.cc remote/tiering_test.cc
-          remote/topics/topic_restore_test.cc remote/upkeep/upkeep_test.cc remote/writer_fence_test.cc
+          remote/topics/topic_restore_test.cc remote/upkeep/upkeep_test.cc
+          remote/writer_fence_test.cc
           share/share_test.cc groups/group_operations_test.cc cluster_notebook_test.cc
           compaction/lost_outputs_test.cc compaction/compaction_plan_test.cc
           cancel_scope_test.cc peer_questions_test.cc
