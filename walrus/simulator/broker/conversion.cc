@@ -17,17 +17,22 @@ constexpr std::uint64_t kConversionTimeoutMs = 30'000;
 bool stop_at_older_version(BrokerCluster& cluster) {
     BrokerHost* const controller = cluster.controller();
     if (controller == nullptr) return false;
-    member::ClusterMember& member = controller->member();
-    controller->loop().post([&member] {
-        cluster::VersionState state = cluster::version_state(member.state().data());
+    const auto cut_power = [&cluster] {
+        for (BrokerHost* const host : cluster.members()) host->crash(testing::CrashKind::kPower);
+    };
+    controller->loop().post([&context = cluster.context(), controller, cut_power] {
+        cluster::VersionState state = cluster::version_state(controller->member().state().data());
         state.current = state.target = kOlderVersion;
-        member.propose(cluster::set_version_state(state), [](const auto& /*result*/) {});
+        controller->member().propose(cluster::set_version_state(state),
+                                     [&context, controller, cut_power](const auto& /*result*/) {
+                                         if (!controller->member().state().is_served())
+                                             context.after_ms(0, cut_power);
+                                     });
     });
-    if (!cluster.context().run_until([&] { return !member.state().is_served(); },
+    if (!cluster.context().run_until([&] { return !controller->is_running(); },
                                      kConversionTimeoutMs))
         return false;
     for (BrokerHost* const host : cluster.members()) {
-        host->crash(testing::CrashKind::kPower);
         const std::string directory = host->config().cluster_dir();
         member::MemberFile file = member::read_member_file(host->disk(), directory).value().value();
         file.cluster_version = kOlderVersion;
