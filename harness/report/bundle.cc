@@ -33,6 +33,7 @@ constexpr std::size_t kShownProblems = 10;  // Per file.
 constexpr int kFigureFormat = 11;
 constexpr int kLastFormatWithAllRatios = 6;
 constexpr int kFormatThatIgnoredUnfinishedWarmUps = 7;
+constexpr int kFormatThatIgnoredClientLimits = 10;
 
 constexpr const char* kRewrite = "write it again with `walrus-harness report --write BUNDLE`";
 
@@ -201,20 +202,29 @@ private:
 
     // Figures have been added since, and what follows from them is judged anew; the old ones are as
     // they were.
-    static json as_then(json computed, const json& stored) {
+    json as_then(json computed, const json& stored) const {
         json& lines = computed.at("lines");
+        const bool has_same_verdicts =
+            page_format_ == kFormatThatIgnoredClientLimits &&
+            std::ranges::none_of(lines, [](const json& line) {
+                return line.contains("client_limit") || line.contains("unfinished_search");
+            });
         const json none = json::object();
         for (std::size_t i = 0; i < lines.size(); ++i) {
             json& line = lines[i];
             const json::json_pointer at("/lines/" + std::to_string(i));
             const json& old = stored.contains(at) ? stored.at(at) : none;
             const bool by_latency = line.value("/figures/p50_ratio"_json_pointer, none) != none;
-            for (const char* judged :
-                 {"verdict", "p50_verdict", "no_verdict", "derived_class", "withheld", "anomalies",
-                  "expectations", "warming_up", "saturated", "client_limit"}) {
-                line.erase(judged);
-                if (old.contains(judged)) line[judged] = old.at(judged);
-            }
+            const auto keep_old = [&](std::initializer_list<const char*> keys) {
+                for (const char* judged : keys) {
+                    line.erase(judged);
+                    if (old.contains(judged)) line[judged] = old.at(judged);
+                }
+            };
+            keep_old({"no_verdict", "withheld", "anomalies", "expectations", "warming_up",
+                      "saturated", "client_limit", "unfinished_search"});
+            if (!has_same_verdicts) keep_old({"verdict", "p50_verdict"});
+            if (page_format_ < kFormatThatIgnoredClientLimits) keep_old({"derived_class"});
             json& figures = line.at("figures");
             const json& old_figures = old.contains("figures") ? old.at("figures") : none;
             for (const char* added : {"slowest_ns", "p50_ratio", "p50_ratio_low", "p50_ratio_high",

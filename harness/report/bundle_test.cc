@@ -261,6 +261,17 @@ TEST_F(BundleTest, ABundleWithoutReportSaysHowToMakeOne) {
     EXPECT_THAT(problems(), Contains(HasSubstr("walrus-harness report --write")));
 }
 
+TEST_F(BundleTest, AChangedVerdictOrClassIsFoundInABundleOfThePreviousRelease) {
+    change_json("figures.json", [](json& figures) {
+        figures["lines"][0]["verdict"] = "slower";
+        figures["lines"][0]["derived_class"] = "none";
+    });
+    renew_manifest();
+    change_json("manifest.json", [](json& manifest) { manifest["page_format"] = 10; });
+    EXPECT_THAT(problems(), ::testing::ElementsAre(HasSubstr("/lines/0/derived_class: is "),
+                                                   HasSubstr("/lines/0/verdict: is ")));
+}
+
 TEST_F(BundleTest, ABundleOfALaterFormatNeedsTheProgramThatWroteIt) {
     change_json("manifest.json", [](json& manifest) { manifest["page_format"] = 99; });
     EXPECT_THAT(problems(), ::testing::ElementsAre(HasSubstr("has page format 99")));
