@@ -23,6 +23,7 @@ using RdString =
 // An answer may come this much later than the server was asked to answer.
 constexpr int kAnswerGraceMs = 1000;
 constexpr int kRetryPauseMs = 50;
+constexpr int kAttemptMs = 3000;
 
 std::vector<std::int32_t> ids(const std::int32_t* first, int count) {
     return {first, first + count};
@@ -68,6 +69,7 @@ bool leader_may_have_moved(rd_kafka_resp_err_t code) {
         case RD_KAFKA_RESP_ERR_REPLICA_NOT_AVAILABLE:
         case RD_KAFKA_RESP_ERR_OFFSET_NOT_AVAILABLE:
         case RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART:
+        case RD_KAFKA_RESP_ERR__TIMED_OUT:
         case RD_KAFKA_RESP_ERR__TRANSPORT: return true;
         default: return false;
     }
@@ -101,6 +103,8 @@ Result<std::unique_ptr<KafkaAdmin>> KafkaAdmin::open(KafkaOptions options) {
     auto parts = std::unique_ptr<Parts>(new Parts{.options = std::move(options)});
     auto conf = make_conf(parts->options);
     if (!conf) return std::move(conf).error();
+    // As in Kafka's tools, ends and lags include the records of open transactions.
+    WALRUS_RETURN_IF_ERROR(set_conf(conf->get(), "isolation.level", "read_uncommitted"));
     // A consumer's handle: a producer's asks the server to create what it looks for.
     auto handle = open_handle(RD_KAFKA_CONSUMER, std::move(*conf), parts->options);
     if (!handle) return std::move(handle).error();
@@ -304,8 +308,10 @@ Result<KafkaAdmin::Offsets> KafkaAdmin::list_offsets(const TopicInfo& topic,
     const std::uint64_t deadline_ms = now_ms() + parts_->options.timeout_ms;
     while (!topic.partitions.empty()) {
         const RdPartitions list = partition_list(topic, timestamp);
-        auto code =
-            rd_kafka_offsets_for_times(parts_->handle.get(), list.get(), parts_->timeout_ms());
+        // A frozen leader never responds, so only a search by time may wait for long.
+        const int attempt_ms =
+            timestamp < 0 ? std::min(kAttemptMs, parts_->timeout_ms()) : parts_->timeout_ms();
+        auto code = rd_kafka_offsets_for_times(parts_->handle.get(), list.get(), attempt_ms);
         std::string what = "cannot read the offsets of topic " + topic.name;
         Offsets found;
         for (const auto& partition : std::span(list->elems, topic.partitions.size())) {
@@ -324,7 +330,9 @@ Result<KafkaAdmin::Offsets> KafkaAdmin::list_offsets(const TopicInfo& topic,
         // The queue is empty, so this only pauses.
         const RdEvent none(rd_kafka_queue_poll(parts_->queue.get(), kRetryPauseMs));
         // By itself, librdkafka refreshes only the leaders of the topics that it reads or writes.
-        if (const auto refreshed = this->topic(topic.name); !refreshed) return refreshed.error();
+        const rd_kafka_metadata_t* refreshed = nullptr;
+        rd_kafka_metadata(parts_->handle.get(), 1, nullptr, &refreshed, attempt_ms);
+        const RdMetadata owner(refreshed);
     }
     return Offsets();
 }
@@ -346,7 +354,8 @@ Result<KafkaAdmin::Offsets> KafkaAdmin::offsets_at(const TopicInfo& topic,
     // The ends are read first, so that a record that arrives meanwhile is not skipped.
     const auto ends = list_offsets(topic, RD_KAFKA_OFFSET_END);
     if (!ends) return ends.error();
-    auto found = list_offsets(topic, timestamp_ms);
+    // Negative timestamps have special meanings in the request.
+    auto found = list_offsets(topic, std::max<std::int64_t>(timestamp_ms, 0));
     for (std::size_t i = 0; found && i < found->size(); ++i)
         if ((*found)[i].second < 0) (*found)[i].second = (*ends)[i].second;
     return found;

@@ -144,8 +144,11 @@ private:
 // StalledFetches needs the statistics.
 Result<KafkaOptions> consumer_options(const Context& context) {
     auto options = context.kafka_options();
+    // The lookup of the start position must see the same end as the consumer.
     if (options)
-        options->properties.insert(options->properties.begin(), {"statistics.interval.ms", "1000"});
+        options->properties.insert(
+            options->properties.begin(),
+            {{"statistics.interval.ms", "1000"}, {"isolation.level", "read_committed"}});
     return options;
 }
 

@@ -3,6 +3,7 @@
 
 import json
 import os
+import signal
 import subprocess
 import unittest
 
@@ -100,6 +101,14 @@ class Looking(ClusterCase):
             name = "node_id" if verb == "nodes" else "topic_id"
             self.assertEqual([(row[name], list(row)) for row in map(json.loads, rows)],
                              [(row[name], list(row)) for row in self.json("cluster", verb)])
+
+    def test_offsets_are_read_from_the_successor_of_a_frozen_leader(self) -> None:
+        self.cli("topics", "create", "frozen", "-p", "6", "-r", "3")
+        self.assertEqual(len(self.json("offsets", "frozen")), 6)
+        frozen = self.nodes[3]
+        frozen.send_signal(signal.SIGSTOP)
+        self.addCleanup(frozen.send_signal, signal.SIGCONT)
+        self.assertEqual(len(self.json("--timeout", "50s", "offsets", "frozen")), 6)
 
     def test_one_node_may_be_stopped_and_then_no_second_one(self) -> None:
         self.cli("topics", "create", "logs", "-r", "3")

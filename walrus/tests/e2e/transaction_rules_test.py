@@ -1,7 +1,10 @@
 """Kafka's rules for transactions, checked request by request: the order of offsets, invalid
 states, the administration of hanging transactions, and the coordinator's settings."""
 
+import json
+import os
 import socket
+import subprocess
 import uuid
 
 from lib.committed import committed_offset, read
@@ -10,7 +13,7 @@ from lib.kafka_wire import KAFKA, Wire, error_code, only, produce, request
 from lib.one_and_three import on_one_and_three, run_tests
 from lib.partition_requests import offset_commit, resources, topics
 from lib.record_batches import batch_at, record, seal
-from lib.waiting import until
+from lib.waiting import PATIENCE_S, until
 
 INVALID_REQUEST, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE = 42, 47, 48
 INVALID_PRODUCER_ID_MAPPING, INVALID_TRANSACTION_TIMEOUT = 49, 50
@@ -173,6 +176,19 @@ class Rules:
         self.assertEqual(producer.end(), 0)
         until("the marker", lambda: read(self.bootstrap, topic))
         self.assertEqual(producer.write(topic, attributes=0), 0)
+
+    def test_the_cli_counts_the_records_of_an_open_transaction(self):
+        topic, producer = self.topic(), Producer(self)
+        self.assertEqual((producer.add_partition(topic), producer.write(topic)), (0, 0))
+        command = [os.environ["WALRUS_CLI"], "--timeout=30s", "-o", "json", "offsets", topic,
+                   "--at", "1969-01-01"]
+
+        def offsets():
+            output = subprocess.check_output(command, env=self.servers[0].cli_environment(),
+                                             timeout=PATIENCE_S)
+            return [(row["end"], row["offset_at"]) for row in json.loads(output)]
+        self.await_readable(topic)
+        self.assertEqual(offsets(), [(1, 0)])
 
     def test_describe_producers_reports_the_last_timestamp_even_after_restarts(self):
         topic, first, second = self.topic(), Producer(self), Producer(self)
