@@ -186,7 +186,7 @@ class Rules:
         def offsets():
             output = subprocess.check_output(command, env=self.servers[0].cli_environment(),
                                              timeout=PATIENCE_S)
-            return [(row["end"], row["offset_at"]) for row in json.loads(output)]
+            return [(row["end_offset"], row["offset_at"]) for row in json.loads(output)]
         self.await_readable(topic)
         self.assertEqual(offsets(), [(1, 0)])
 
