@@ -23,7 +23,7 @@ using RdString =
 // An answer may come this much later than the server was asked to answer.
 constexpr int kAnswerGraceMs = 1000;
 constexpr int kRetryPauseMs = 50;
-constexpr int kAttemptMs = 3000;
+constexpr int kFirstAttemptMs = 3000;
 
 std::vector<std::int32_t> ids(const std::int32_t* first, int count) {
     return {first, first + count};
@@ -306,12 +306,13 @@ Result<KafkaAdmin::Offsets> KafkaAdmin::list_offsets(const TopicInfo& topic,
                                                      std::int64_t timestamp) {
     const auto now_ms = [] { return system_clock().monotonic_ns() / 1'000'000; };
     const std::uint64_t deadline_ms = now_ms() + parts_->options.timeout_ms;
+    // A frozen leader never responds, so only a search by time waits for long at once.
+    std::int64_t attempt_ms = timestamp < 0 ? kFirstAttemptMs : parts_->timeout_ms();
     while (!topic.partitions.empty()) {
         const RdPartitions list = partition_list(topic, timestamp);
-        // A frozen leader never responds, so only a search by time may wait for long.
-        const int attempt_ms =
-            timestamp < 0 ? std::min(kAttemptMs, parts_->timeout_ms()) : parts_->timeout_ms();
-        auto code = rd_kafka_offsets_for_times(parts_->handle.get(), list.get(), attempt_ms);
+        const int wait_ms =
+            static_cast<int>(std::min<std::int64_t>(attempt_ms, parts_->timeout_ms()));
+        auto code = rd_kafka_offsets_for_times(parts_->handle.get(), list.get(), wait_ms);
         std::string what = "cannot read the offsets of topic " + topic.name;
         Offsets found;
         for (const auto& partition : std::span(list->elems, topic.partitions.size())) {
@@ -327,11 +328,13 @@ Result<KafkaAdmin::Offsets> KafkaAdmin::list_offsets(const TopicInfo& topic,
             return found;
         }
         if (!leader_may_have_moved(code) || now_ms() >= deadline_ms) return rd_error(code, what);
+        // The leader may only be slow.
+        if (code == RD_KAFKA_RESP_ERR__TIMED_OUT) attempt_ms = 2 * std::int64_t{wait_ms};
         // The queue is empty, so this only pauses.
         const RdEvent none(rd_kafka_queue_poll(parts_->queue.get(), kRetryPauseMs));
         // By itself, librdkafka refreshes only the leaders of the topics that it reads or writes.
         const rd_kafka_metadata_t* refreshed = nullptr;
-        rd_kafka_metadata(parts_->handle.get(), 1, nullptr, &refreshed, attempt_ms);
+        rd_kafka_metadata(parts_->handle.get(), 1, nullptr, &refreshed, wait_ms);
         const RdMetadata owner(refreshed);
     }
     return Offsets();

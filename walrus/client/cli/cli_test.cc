@@ -399,5 +399,18 @@ TEST(KafkaAdmin, ReadsOffsetsFromALeaderThatMovedAfterTheTopicWasListed) {
     }
 }
 
+TEST(KafkaAdmin, ReadsOffsetsFromALeaderThatIsSlowerThanTheFirstAttempt) {
+    MockKafka kafka(2);
+    kafka.create("t", 1);
+    const auto admin = KafkaAdmin::open({.bootstrap = kafka.address(), .timeout_ms = 60'000});
+    ASSERT_TRUE(admin);
+    const auto topic = (*admin)->topic("t");
+    ASSERT_TRUE(topic);
+    ASSERT_TRUE((*admin)->offsets(*topic));
+    rd_kafka_mock_broker_set_rtt(kafka.cluster(), topic->partitions[0].leader, 3'200);
+    const auto found = (*admin)->offsets_at(*topic, 1000);
+    ASSERT_TRUE(found) << found.error().message;
+}
+
 }  // namespace
 }  // namespace walrus::client
