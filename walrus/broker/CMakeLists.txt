@@ -22,6 +22,7 @@ walrus_room(broker
           partition/partition_transactions.h partition/partition_watches.h
           partition/time_search.h shards/partition_directory.h partition/shared_offsets.h
           partition/partition_view.h partition/end_reader.h partition/append.h
+          partition/epoch_search.h
           partition/append_forwarder.h partition/recompressor.h partition/transaction_waits.h
           remote/bucket.h remote/checkpoint_format.h remote/object_format.h remote/remote_context.h
           remote/remote_status.h remote/remote_storage.h remote/restore.h remote/uploader.h
@@ -40,7 +41,7 @@ walrus_room(broker
           groups/offset_expiry.cc groups/offset_writer.cc groups/offsets.cc groups/offsets_feed.cc
           groups/target_assignment.cc groups/topic_lists.cc leader_probe.cc outcomes.cc
           partition/abort_search.cc partition/append_forwarder.cc partition/batch_cursor.cc
-          partition/end_reader.cc partition/expiry.cc partition/expiry_search.cc
+          partition/end_reader.cc partition/epoch_search.cc partition/expiry.cc partition/expiry_search.cc
           partition/fetch_gaps.cc partition/partition.cc partition/partition_appender.cc
           partition/partition_reader.cc partition/partition_transactions.cc
           partition/partition_trim.cc partition/partition_view.cc partition/partition_watches.cc

@@ -97,8 +97,6 @@ PartitionInfo ClusterPartitionView::info() const {
     info.compacted_end = found->compacted.end;
     info.local_start_offset =
         found->is_remote(info.log_start_offset) ? found->first().base : info.log_start_offset;
-    if (found->has_remote_history)
-        info.local_start_epoch = static_cast<std::int32_t>(found->first().leader_epoch);
     if (segments_->has_remote_storage) {
         const cluster::RemoteLog* const log = core_.state().data().remote_log(found->id);
         info.tiered_end =

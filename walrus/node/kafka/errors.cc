@@ -109,8 +109,9 @@ ErrorCode admin_error(const Status& status) {
     return ErrorCode::kUnknownServerError;
 }
 
+static_assert(2 * kFencedEpochLag == broker::kRestoreSkipsEpochs);
+
 ErrorCode epoch_error(std::int32_t theirs, std::int32_t ours) {
-    constexpr std::int32_t kFencedEpochLag = broker::kRestoreSkipsEpochs / 2;
     if (ours < 0 || theirs < 0) return ErrorCode::kNone;
     if (theirs > ours) return ErrorCode::kUnknownLeaderEpoch;
     return ours - theirs < kFencedEpochLag ? ErrorCode::kNone : ErrorCode::kFencedLeaderEpoch;

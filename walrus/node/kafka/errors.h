@@ -18,6 +18,8 @@ ErrorCode append_error(const broker::AppendResult& result);
 bool is_sent_again(ErrorCode error);
 // Of Fetch, ListOffsets and DeleteRecords.
 ErrorCode read_error(const Status& status);
+// A leader epoch that is this far behind may predate a restore.
+inline constexpr std::int32_t kFencedEpochLag = 500;
 // Checks the leader epoch that a client knows.  On either side, -1 means unknown.  An outdated
 // epoch is accepted, because offsets are not reused, unless it is so old that it may predate a
 // restore.

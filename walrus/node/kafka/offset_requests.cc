@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "walrus/base/defect.h"
+#include "walrus/broker/partition/epoch_search.h"
 #include "walrus/node/kafka/errors.h"
 #include "walrus/node/kafka/requests.h"
 #include "walrus/node/kafka/waiting_answer.h"
@@ -215,9 +216,9 @@ struct EpochPlace {
     EpochEndOffset& part() const { return answer->response.topics[topic].partitions[partition]; }
 };
 
-// An older epoch ended where the present one's log goes on: no record that a client was given is
-// ever taken back, so there is nothing that it must forget.  A restore is the exception, and the
-// start of the local segments tells the consumers that have outlived one.
+// Reports the high watermark as the end of an older epoch, because no record that a client has
+// read is taken back.  A restore is the exception.  It skips epochs, so an epoch that may predate
+// one ends at the first record that is as far ahead of it.
 void find_epoch_end(broker::PartitionView& partition, broker::BrokerId self,
                     const EpochPartition& asked, const EpochPlace& place) {
     const broker::PartitionInfo info = partition.info();
@@ -225,11 +226,6 @@ void find_epoch_end(broker::PartitionView& partition, broker::BrokerId self,
     part.error = leader_error(info, self, asked.current_leader_epoch);
     const bool is_known = info.client_epoch < 0 || asked.leader_epoch <= info.client_epoch;
     if (part.error != ErrorCode::kNone || !is_known || asked.leader_epoch < 0) return;
-    if (asked.leader_epoch < info.local_start_epoch) {
-        part.leader_epoch = asked.leader_epoch;
-        part.end_offset = number(info.local_start_offset);
-        return;
-    }
     // A consumer takes an end offset below its position for a truncation, and `info` can lag.
     part.error = ErrorCode::kNotLeaderOrFollower;  // It stays if the callback is dropped.
     broker::OffsetCallback on_end = [place, epoch = asked.leader_epoch](const Result<Offset>& end) {
@@ -238,7 +234,10 @@ void find_epoch_end(broker::PartitionView& partition, broker::BrokerId self,
         place.part().leader_epoch = epoch;
         place.part().end_offset = number(*end);
     };
-    partition.call(&broker::Partition::end_offset, std::move(on_end));
+    if (epoch_error(asked.leader_epoch, info.client_epoch) == ErrorCode::kNone)
+        return partition.call(&broker::Partition::end_offset, std::move(on_end));
+    partition.call(broker::find_epoch_start, std::move(on_end),
+                   asked.leader_epoch + kFencedEpochLag);
 }
 
 }  // namespace

@@ -9,7 +9,7 @@ import urllib.request
 from pathlib import Path
 from typing import Any
 
-from bucket_case import TIERED, BucketCase
+from bucket_case import EARLIEST_LOCAL, TIERED, BucketCase
 from buckets import MINIO, DirectoryBucket
 from lib.certificates import Authority
 from lib.committed import committed_offset
@@ -76,6 +76,9 @@ class Checkpoints(BucketCase):
         self.fill(1, "t", range(5, 12))
         with self.leader_of(1, "t") as client:
             self.assertEqual(self.fetch_error(client, "t", 9, epoch), FENCED_LEADER_EPOCH)
+            self.assertEqual(epoch_end(client, "t", epoch), 5)
+            until("the records to return to the disk",
+                  lambda: self.list_offset(1, "t", EARLIEST_LOCAL) == 0)
             self.assertEqual(epoch_end(client, "t", epoch), 5)
 
     def test_verify_names_damage_and_the_next_checkpoint_repairs_it(self) -> None:

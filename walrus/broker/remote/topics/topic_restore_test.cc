@@ -1,4 +1,5 @@
 // Restores of one topic into a running cluster.
+#include "walrus/broker/partition/epoch_search.h"
 #include "walrus/broker/partition/expiry.h"
 #include "walrus/broker/remote/extent_damage.h"
 #include "walrus/broker/remote/topics/stored_topic.h"
@@ -17,6 +18,24 @@ public:
     void expire_checkpoints() {
         for (int i = 0; i < 3; ++i) ASSERT_NE(running.checkpoint(), 0U);
         world.run_for(3'000);
+    }
+
+    // Restores "t" to its present end, after more records were written.  Returns a leader epoch
+    // that lies between those of the old records and those of the new ones.
+    std::int32_t roll_back() {
+        EXPECT_NE(running.checkpoint(), 0U);
+        running.fill("t", 4);
+        const std::int32_t old_epoch = running.led("t").client_epoch();
+        EXPECT_TRUE(world.drop(1, "t"));
+        EXPECT_TRUE(running.restore_topic({.topic = "t"}));
+        return old_epoch + static_cast<std::int32_t>(kRestoreSkipsEpochs / 2);
+    }
+    std::uint64_t epoch_start(std::int32_t epoch) {
+        std::optional<Result<Offset>> found;
+        OffsetCallback done = [&](const Result<Offset>& offset) { found = offset; };
+        running.view("t").call(find_epoch_start, std::move(done), epoch);
+        WALRUS_ASSERT(world.run_until([&] { return found.has_value(); }));
+        return found->value().value;
     }
 
     TestBucket bucket;
@@ -49,6 +68,34 @@ TEST_F(RestoreOfTopic, ADeletedTopicReturnsWithItsOffsetsConfigsAndGroups) {
     EXPECT_EQ(running.offsets_.back(), 96);
     EXPECT_EQ(RemoteCluster(bucket.options(0), RestoreRequest(), 1).committed("t", Offset{7}),
               written);
+}
+
+TEST_F(RestoreOfTopic, TheFirstNewRecordIsFoundAfterTheOldOnesHaveReturnedToTheDisks) {
+    running.make("t", {{"retention.ms", "-1"}});
+    running.fill("t", 5);
+    const std::int32_t epoch = roll_back();
+    EXPECT_EQ(epoch_start(epoch), 5U);
+    running.fill("t", 7);
+    ASSERT_TRUE(running.await_return("t"));
+    EXPECT_EQ(epoch_start(epoch), 5U);
+}
+
+TEST_F(RestoreOfTopic, TheFirstNewRecordIsFoundAfterItHasLeftTheDisks) {
+    running.make_tiered("t");
+    running.fill("t", 25);
+    const std::int32_t epoch = roll_back();
+    running.fill("t", 45);
+    ASSERT_TRUE(running.await_offload("t", 45));
+    EXPECT_EQ(epoch_start(epoch), 25U);
+    ASSERT_TRUE(running.purge("t", 30));
+    EXPECT_EQ(epoch_start(epoch), 30U);
+}
+
+TEST_F(RestoreOfTopic, TheFirstNewRecordIsFoundIfTheCheckpointHadNoRecords) {
+    running.make("t", {{"retention.ms", "-1"}});
+    const std::int32_t epoch = roll_back();
+    running.fill("t", 7);
+    EXPECT_EQ(epoch_start(epoch), 0U);
 }
 
 TEST_F(RestoreOfTopic, ExpiredRecordsStayForOneRetentionPeriodAfterARestore) {
