@@ -47,19 +47,45 @@ bool is_unknown(const GroupDescription& group) {
            (group.state == "Dead" || group.state == "Unknown");
 }
 
-// Of a topic that a group reads, a partition in which it has committed nothing is all unread; a
-// reader that stopped early may not have come to it.
+// Returns null if the topic does not exist.
+const TopicInfo* topic_named(const ClusterInfo& cluster, const std::string& name) {
+    const auto found = std::ranges::lower_bound(cluster.topics, name, {}, &TopicInfo::name);
+    return found != cluster.topics.end() && found->name == name ? &*found : nullptr;
+}
+
+// Adds the partitions without a committed offset, in the topics that have one.  A consumer that
+// stopped early may not have reached them.
 void add_unread_partitions(std::vector<GroupPosition>& positions, const ClusterInfo& cluster) {
-    std::set<std::pair<std::string, std::int32_t>> known;
-    for (const GroupPosition& at : positions) known.emplace(at.topic, at.partition);
-    for (const TopicInfo& topic : cluster.topics) {
-        const auto first = known.lower_bound({topic.name, 0});
-        if (first == known.end() || first->first != topic.name) continue;
-        for (const PartitionInfo& partition : topic.partitions) {
-            if (!known.contains({topic.name, partition.id}))
-                positions.push_back({.topic = topic.name, .partition = partition.id});
+    std::map<std::string, std::set<std::int32_t>> known;
+    for (const GroupPosition& at : positions) known[at.topic].insert(at.partition);
+    for (const auto& [name, partitions] : known)
+        if (const TopicInfo* const topic = topic_named(cluster, name))
+            for (const PartitionInfo& partition : topic->partitions)
+                if (!partitions.contains(partition.id))
+                    positions.push_back({.topic = name, .partition = partition.id});
+}
+
+using TopicOffsets = std::map<std::string, std::vector<PartitionOffsets>>;
+
+// Sets the start and end offsets, and reads those of the topics that `known` lacks.
+Status fill_ends(std::vector<GroupPosition>& positions, KafkaAdmin& admin,
+                 const ClusterInfo& cluster, TopicOffsets& known) {
+    for (GroupPosition& position : positions) {
+        const TopicInfo* const topic = topic_named(cluster, position.topic);
+        if (topic == nullptr) continue;
+        if (!known.contains(position.topic)) {
+            auto offsets = admin.offsets(*topic);
+            if (!offsets) return std::move(offsets).error();
+            known[position.topic] = std::move(*offsets);
         }
+        const auto& offsets = known[position.topic];
+        const auto found =
+            std::ranges::lower_bound(offsets, position.partition, {}, &PartitionOffsets::partition);
+        if (found == offsets.end() || found->partition != position.partition) continue;
+        position.start = found->start;
+        position.end = found->end;
     }
+    return {};
 }
 
 void add_assignments(GroupDescription& group) {
@@ -209,19 +235,11 @@ Result<GroupDescription> KafkaGroups::describe_members(const std::string& name) 
     return info;
 }
 
-Result<std::vector<GroupPosition>> KafkaGroups::committed(const std::string& name,
-                                                          const ClusterInfo& cluster) {
+Result<std::vector<GroupPosition>> KafkaGroups::committed(const std::string& name) {
     const std::string what = "cannot read the offsets of consumer group " + name;
-    // Every partition by name: "all that it has" is not in the oldest versions of the request.
-    RdPartitions all(rd_kafka_topic_partition_list_new(16));
-    for (const TopicInfo& topic : cluster.topics)
-        for (const PartitionInfo& partition : topic.partitions)
-            rd_kafka_topic_partition_list_add(all.get(), topic.name.c_str(), partition.id);
-    if (all->cnt == 0) return std::vector<GroupPosition>{};
-
     const auto& parts = *admin_.parts_;
     const auto request = parts.request(RD_KAFKA_ADMIN_OP_LISTCONSUMERGROUPOFFSETS);
-    const RdGroupOffsets asked(rd_kafka_ListConsumerGroupOffsets_new(name.c_str(), all.get()));
+    const RdGroupOffsets asked(rd_kafka_ListConsumerGroupOffsets_new(name.c_str(), nullptr));
     rd_kafka_ListConsumerGroupOffsets_t* groups[] = {asked.get()};
     rd_kafka_ListConsumerGroupOffsets(parts.handle.get(), groups, 1, request.get(),
                                       parts.queue.get());
@@ -245,24 +263,13 @@ Result<std::vector<GroupPosition>> KafkaGroups::committed(const std::string& nam
     return positions;
 }
 
-Status KafkaGroups::fill_ends(std::vector<GroupPosition>& positions, const ClusterInfo& cluster) {
-    std::map<std::string, std::vector<PartitionOffsets>> known;
-    for (GroupPosition& position : positions) {
-        const auto topic = std::ranges::find(cluster.topics, position.topic, &TopicInfo::name);
-        if (topic == cluster.topics.end()) continue;  // Deleted under the group's feet.
-        if (!known.contains(position.topic)) {
-            auto offsets = admin_.offsets(*topic);
-            if (!offsets) return std::move(offsets).error();
-            known[position.topic] = std::move(*offsets);
-        }
-        const auto& offsets = known[position.topic];
-        const auto found =
-            std::ranges::find(offsets, position.partition, &PartitionOffsets::partition);
-        if (found == offsets.end()) continue;
-        position.start = found->start;
-        position.end = found->end;
-    }
-    return {};
+Result<GroupDescription> KafkaGroups::read_consumer_group(const std::string& name) {
+    auto group = describe_members(name);
+    if (!group) return group;
+    auto positions = committed(name);
+    if (!positions) return std::move(positions).error();
+    group->positions = std::move(*positions);
+    return group;
 }
 
 Result<GroupDescription> KafkaGroups::read_share_group(const std::string& name) {
@@ -296,24 +303,45 @@ Result<GroupDescription> KafkaGroups::read_share_group(const std::string& name) 
     return group;
 }
 
-Result<GroupDescription> KafkaGroups::describe(const std::string& name, GroupType type) {
-    auto group = type == GroupType::kShare ? read_share_group(name) : describe_members(name);
-    if (!group) return group;
+Status KafkaGroups::complete(std::vector<GroupDescription>& groups) {
     const auto cluster = admin_.cluster();
     if (!cluster) return cluster.error();
-    if (type == GroupType::kConsumer) {
-        auto positions = committed(name, *cluster);
-        if (!positions) return std::move(positions).error();
-        group->positions = std::move(*positions);
+    TopicOffsets known;
+    for (GroupDescription& group : groups) {
+        // Kafka can keep the offsets of a deleted topic for a while.
+        std::erase_if(group.positions, [&](const GroupPosition& at) {
+            return group.type == GroupType::kConsumer && topic_named(*cluster, at.topic) == nullptr;
+        });
+        add_unread_partitions(group.positions, *cluster);
+        add_assignments(group);
+        WALRUS_RETURN_IF_ERROR(fill_ends(group.positions, admin_, *cluster, known));
+        add_lags(group);
+        std::ranges::sort(group.positions, {},
+                          [](const GroupPosition& at) { return std::tie(at.topic, at.partition); });
     }
-    add_unread_partitions(group->positions, *cluster);
-    add_assignments(*group);
-    WALRUS_RETURN_IF_ERROR(fill_ends(group->positions, *cluster));
-    add_lags(*group);
-    std::ranges::sort(group->positions, {},
-                      [](const GroupPosition& at) { return std::tie(at.topic, at.partition); });
-    if (is_unknown(*group)) return Error{Errc::kNotFound, "group " + name + " does not exist"};
-    return group;
+    std::erase_if(groups, is_unknown);
+    return {};
+}
+
+Result<GroupDescription> KafkaGroups::describe(const std::string& name, GroupType type) {
+    auto found = describe(std::vector{GroupListing{name, type}});
+    if (!found) return std::move(found).error();
+    if (found->empty()) return Error{Errc::kNotFound, "group " + name + " does not exist"};
+    return std::move(found->front());
+}
+
+Result<std::vector<GroupDescription>> KafkaGroups::describe(
+    const std::vector<GroupListing>& groups) {
+    std::vector<GroupDescription> found;
+    for (const auto& [name, type] : groups) {
+        auto group = type == GroupType::kShare ? read_share_group(name) : read_consumer_group(name);
+        if (group)
+            found.push_back(std::move(*group));
+        else if (group.error().code != Errc::kNotFound)
+            return std::move(group).error();
+    }
+    WALRUS_RETURN_IF_ERROR(complete(found));
+    return found;
 }
 
 Status KafkaGroups::remove(const std::string& name) {
@@ -344,9 +372,7 @@ Status KafkaGroups::remove_offsets(const std::string& name, const std::string& t
     const auto opened = nodes();
     if (!opened) return opened.error();
     if (*type == GroupType::kShare) return delete_share_offsets(**opened, name, topic);
-    const auto cluster = admin_.cluster();
-    if (!cluster) return cluster.error();
-    const auto positions = committed(name, *cluster);
+    const auto positions = committed(name);
     if (!positions) return positions.error();
     std::vector<std::pair<std::string, std::int32_t>> partitions;
     for (const GroupPosition& at : *positions)

@@ -67,6 +67,9 @@ public:
     Result<GroupType> type_of(const std::string& name);
     // kNotFound: there is no such group, or none that anything is known of.
     Result<GroupDescription> describe(const std::string& name, GroupType type);
+    // Describes these groups, and omits those that no longer exist.  It reads the metadata and each
+    // topic's end offsets once, after the offsets of all groups, so that no lag is too low.
+    Result<std::vector<GroupDescription>> describe(const std::vector<GroupListing>& groups);
     // kBusy: it has members.  kUnsupported: the server cannot delete groups.
     Status remove(const std::string& name);
     // Sets the offsets of the given partitions, and creates the group if necessary.  kBusy: the
@@ -91,10 +94,12 @@ private:
     Status commit(const std::string& name, const std::string& topic,
                   const std::vector<std::pair<std::int32_t, std::int64_t>>& offsets);
     Result<GroupDescription> describe_members(const std::string& name);
-    // Committed offsets of everything there is.
-    Result<std::vector<GroupPosition>> committed(const std::string& name,
-                                                 const ClusterInfo& cluster);
-    Status fill_ends(std::vector<GroupPosition>& positions, const ClusterInfo& cluster);
+    // Returns a consumer group with its members and committed offsets.
+    Result<GroupDescription> read_consumer_group(const std::string& name);
+    // Returns all committed offsets of a consumer group.
+    Result<std::vector<GroupPosition>> committed(const std::string& name);
+    // Adds the unread partitions, the assignments and the lags to the positions of the groups.
+    Status complete(std::vector<GroupDescription>& groups);
 
     KafkaAdmin& admin_;
     const Warn warn_;

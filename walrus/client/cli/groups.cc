@@ -58,23 +58,21 @@ ExitCode list(const Context& context, const GroupsArguments&) {
     KafkaGroups groups = groups_of(context, **admin);
     const auto listed = groups.list();
     if (!listed) return context.fail(listed.error());
+    const auto described = groups.describe(*listed);
+    if (!described) return context.fail(described.error());
     Json all = Json::array();
     Table table({"GROUP", "STATE", "MEMBERS>", "PARTITIONS>", "LAG>", "TYPE"});
-    for (const GroupListing& listing : *listed) {
-        const auto group = groups.describe(listing.name, listing.type);
-        // Gone since it was listed.
-        if (!group && group.error().code == Errc::kNotFound) continue;
-        if (!group) return context.fail(group.error());
-        const std::int64_t lag = total_lag(*group);
-        all.push_back({{"group", group->name},
-                       {"state", group->state},
-                       {"members", group->members.size()},
-                       {"partitions", group->positions.size()},
+    for (const GroupDescription& group : *described) {
+        const std::int64_t lag = total_lag(group);
+        all.push_back({{"group", group.name},
+                       {"state", group.state},
+                       {"members", group.members.size()},
+                       {"partitions", group.positions.size()},
                        {"lag", lag},
-                       {"type", group_type_name(group->type)}});
-        table.add({group->name, group->state, std::to_string(group->members.size()),
-                   std::to_string(group->positions.size()), std::to_string(lag),
-                   group_type_name(group->type)});
+                       {"type", group_type_name(group.type)}});
+        table.add({group.name, group.state, std::to_string(group.members.size()),
+                   std::to_string(group.positions.size()), std::to_string(lag),
+                   group_type_name(group.type)});
     }
     if (context.json())
         print_json_list(context, all);
