@@ -1,5 +1,6 @@
 #include "walrus/client/kafka_consumer.h"
 
+#include <set>
 #include <span>
 
 #include "walrus/client/rdkafka.h"
@@ -10,7 +11,32 @@ struct KafkaConsumer::Parts {
     // librdkafka passes the address of the options to its callbacks.
     struct Options : KafkaOptions {
         std::string statistics = {};
+        std::set<std::int32_t> assigned = {};
+        std::set<std::int32_t> ended = {};  // The assigned partitions that are read to their end.
+        bool is_rebalancing = false;
+
+        static Options& of(void* opaque) {
+            return *static_cast<Options*>(static_cast<KafkaOptions*>(opaque));
+        }
     };
+
+    // Applies a change of the group's assignment, as librdkafka does without a callback.
+    static void on_rebalance(rd_kafka_t* handle, rd_kafka_resp_err_t change,
+                             rd_kafka_topic_partition_list_t* list, void* opaque) {
+        Options& state = Options::of(opaque);
+        const bool adds = change == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS;
+        state.is_rebalancing = !adds;
+        for (const auto& each : std::span(list->elems, static_cast<std::size_t>(list->cnt))) {
+            state.ended.erase(each.partition);
+            state.assigned.erase(each.partition);
+            if (adds) state.assigned.insert(each.partition);
+        }
+        if (std::string_view(rd_kafka_rebalance_protocol(handle)) != "COOPERATIVE")
+            rd_kafka_assign(handle, adds ? list : nullptr);
+        else if (rd_kafka_error_t* const error = adds ? rd_kafka_incremental_assign(handle, list)
+                                                      : rd_kafka_incremental_unassign(handle, list))
+            rd_kafka_error_destroy(error);  // Only a consumer that is closing gets one.
+    }
 
     Options options;
     bool in_group = false;
@@ -88,10 +114,10 @@ Result<std::unique_ptr<KafkaConsumer::Parts>> KafkaConsumer::make_parts(
     WALRUS_RETURN_IF_ERROR(apply(conf->get(), group));
     rd_kafka_conf_set_stats_cb(conf->get(),
                                [](rd_kafka_t*, char* json, std::size_t size, void* opaque) {
-                                   static_cast<Parts::Options*>(static_cast<KafkaOptions*>(opaque))
-                                       ->statistics.assign(json, size);
+                                   Parts::Options::of(opaque).statistics.assign(json, size);
                                    return 0;
                                });
+    rd_kafka_conf_set_rebalance_cb(conf->get(), Parts::on_rebalance);
     auto handle = open_handle(RD_KAFKA_CONSUMER, std::move(*conf), parts->options);
     if (!handle) return std::move(handle).error();
     parts->handle = std::move(*handle);
@@ -105,8 +131,10 @@ Result<std::unique_ptr<KafkaConsumer>> KafkaConsumer::open(
     auto parts = make_parts(std::move(options), {});
     if (!parts) return std::move(parts).error();
     const RdPartitions list(rd_kafka_topic_partition_list_new(static_cast<int>(starts.size())));
-    for (const auto& [partition, offset] : starts)
+    for (const auto& [partition, offset] : starts) {
         rd_kafka_topic_partition_list_add(list.get(), topic.c_str(), partition)->offset = offset;
+        (*parts)->options.assigned.insert(partition);
+    }
     const auto code = rd_kafka_assign((*parts)->handle.get(), list.get());
     if (code != RD_KAFKA_RESP_ERR_NO_ERROR) return rd_error(code, "cannot read topic " + topic);
     return std::unique_ptr<KafkaConsumer>(new KafkaConsumer(std::move(*parts)));
@@ -134,11 +162,13 @@ Result<ConsumerEvent> KafkaConsumer::poll(int wait_ms) {
     if (message->err == RD_KAFKA_RESP_ERR_NO_ERROR) {
         event.kind = ConsumerEvent::Kind::kRecord;
         event.record = read_record(*message);
+        parts_->options.ended.erase(message->partition);
         return event;
     }
     if (message->err == RD_KAFKA_RESP_ERR__PARTITION_EOF) {
         event.kind = ConsumerEvent::Kind::kEndOfPartition;
-        event.partition = message->partition;
+        if (parts_->options.assigned.contains(message->partition))
+            parts_->options.ended.insert(message->partition);
         return event;
     }
     return rd_error(message->err, "cannot fetch records", rd_kafka_message_errstr(message));
@@ -156,11 +186,10 @@ Status KafkaConsumer::done_with(const IncomingRecord& record) {
     return rd_error(code, "cannot store the offset of a consumed record");
 }
 
-std::size_t KafkaConsumer::assigned() const {
-    rd_kafka_topic_partition_list_t* list = nullptr;
-    if (rd_kafka_assignment(parts_->handle.get(), &list) != RD_KAFKA_RESP_ERR_NO_ERROR) return 0;
-    const RdPartitions owner(list);
-    return static_cast<std::size_t>(list->cnt);
+bool KafkaConsumer::is_at_end() const {
+    const Parts::Options& state = parts_->options;
+    return !state.is_rebalancing && !state.ended.empty() &&
+           state.ended.size() == state.assigned.size();
 }
 
 std::string KafkaConsumer::take_statistics() {

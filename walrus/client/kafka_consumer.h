@@ -28,8 +28,7 @@ struct IncomingRecord {
 struct ConsumerEvent {
     enum class Kind { kNothing, kRecord, kEndOfPartition };
     Kind kind = Kind::kNothing;
-    std::int32_t partition = 0;  // Of kEndOfPartition.
-    IncomingRecord record;       // Of kRecord.
+    IncomingRecord record;  // Of kRecord.
 };
 
 struct GroupSettings {
@@ -58,8 +57,9 @@ public:
 
     // Of a group: the record was dealt with; it is committed now and then, and by close().
     Status done_with(const IncomingRecord& record);
-    // How many partitions are being read; 0 while a group is still deciding.
-    std::size_t assigned() const;
+    // Returns true if the last event of every assigned partition was its end.  It is false while
+    // no partition is assigned, and during a rebalance.
+    bool is_at_end() const;
     // Returns the statistics (JSON) that poll() has received since the last call, or "".  The
     // property statistics.interval.ms turns them on.
     std::string take_statistics();

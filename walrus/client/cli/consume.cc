@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <iostream>
 #include <memory>
-#include <set>
 
 #include "walrus/base/clock.h"
 #include "walrus/client/cli/print.h"
@@ -102,18 +101,13 @@ public:
 private:
     bool enough() const {
         if (arguments_.count > 0 && printer_.records() >= arguments_.count) return true;
-        if (!arguments_.exit_at_end || ended_.empty()) return false;
-        return ended_.size() >= consumer_.assigned();
+        return arguments_.exit_at_end && consumer_.is_at_end();
     }
 
     Status take(const ConsumerEvent& event) {
         if (event.kind == ConsumerEvent::Kind::kNothing) return {};
         trouble_since_ns_ = 0;
-        if (event.kind == ConsumerEvent::Kind::kEndOfPartition) {
-            ended_.insert(event.partition);
-            return {};
-        }
-        ended_.erase(event.record.partition);
+        if (event.kind == ConsumerEvent::Kind::kEndOfPartition) return {};
         printer_.print(event.record);
         progress_.update(printer_.records(), printer_.bytes());
         return consumer_.done_with(event.record);
@@ -137,7 +131,6 @@ private:
     Printer& printer_;
     StalledFetches stalled_;
     Progress progress_;
-    std::set<std::int32_t> ended_;
     std::uint64_t trouble_since_ns_ = 0;  // 0: none.
 };
 

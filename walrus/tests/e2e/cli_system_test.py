@@ -311,6 +311,18 @@ class Groups(Case):
         self.cli("groups", "describe", "absent", code=3)
         self.assertIn("billing", self.cli("groups", "list"))
 
+    def test_each_protocol_reads_to_the_end_and_each_group_has_its_own_lag(self):
+        self.cli("topics", "create", "wide", "-p", "20")
+        strategies = ("cooperative-sticky", "range")
+        for lag, strategy in enumerate(strategies):
+            self.cli("produce", "wide", "-p", "7", stdin="a\n")
+            read = self.cli("-X", f"partition.assignment.strategy={strategy}",
+                            "consume", "wide", "-g", f"wide-{strategy}", "-e")
+            self.assertEqual(read, "a\n" * (lag + 1))
+        listed = [(each["partitions"], each["lag"]) for each in self.json("groups", "list")
+                  if each["group"].startswith("wide-")]
+        self.assertEqual(listed, [(20, 1), (20, 0)])
+
     def test_a_group_is_sent_back_or_ahead(self):
         self.cli("topics", "create", "again", "-p", "2")
         for partition in ("0", "1"):
