@@ -2,6 +2,7 @@
 
 #include <fmt/chrono.h>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <CLI/CLI.hpp>
 #include <ctime>
@@ -17,6 +18,10 @@
 #include "harness/gate/accept.h"
 #include "harness/gate/command/command_gate.h"
 #include "harness/gate/gate_run.h"
+#include "harness/gate/gate_words.h"
+#include "harness/gate/revisions/accept_commit.h"
+#include "harness/gate/revisions/anchor.h"
+#include "harness/gate/revisions/bisect_run.h"
 #include "harness/gate/sides/side_environment.h"
 #include "harness/metrics/paced_clock.h"
 #include "harness/runner/child_process.h"
@@ -38,13 +43,20 @@ Examples:
                                                    memory and instructions
   walrus-harness gate main HEAD --build 'make -j4' --run '{side}/bench' --format gbench
                                                    each benchmark in the output is a row
+  walrus-harness gate main HEAD --anchor v1.2      also fail on losses that add up since v1.2
+  walrus-harness gate main HEAD --bar '*disk*=10%' --exclude '*p99'
+                                                   set one threshold, and exclude some rows
+  walrus-harness gate --bisect v1.2 HEAD           find the commit that caused a regression
+  walrus-harness gate --accept 'checksums' perf    accept the regressions in perf/gate.json
 
 To accept a regression, add this line to a commit message: Perf-Accept: ROW PERCENT REASON
 To accept the removal of a benchmark, add this line: Perf-Accept: ROW removed REASON
+To make a commit the anchor of all later gates, add this line: Perf-Anchor: REASON
 
 Exit codes: 0 no row regressed, 10 regression, 11 a row is inconclusive or was not measured,
 1 the new build fails or lacks a benchmark, 13 an expectation was missed,
-22 nothing could be measured, or a side used code that is not its own.)";
+22 nothing could be measured, or a side used code that is not its own.
+With --bisect: 10 the cause was found, 0 no regression, 11 the cause is not certain.)";
 
 constexpr const char* kUsualScenario = "scenarios/gate.toml";
 
@@ -74,6 +86,25 @@ ExitCode code_of(const GateResult& result) {
     return ExitCode::kFailure;
 }
 
+ExitCode code_of(const BisectResult& result) {
+    switch (result.end) {
+        case BisectEnd::kFound:
+        case BisectEnd::kGradual: return ExitCode::kRegression;
+        case BisectEnd::kRange:
+        case BisectEnd::kUnconfirmed: return ExitCode::kInconclusive;
+        case BisectEnd::kNoRegression:
+        case BisectEnd::kUndecided: return code_of(result.whole);
+        case BisectEnd::kInterrupted: return exit_code_of_signal();
+    }
+    return ExitCode::kFailure;
+}
+
+// Prints an error that kept the gate from starting, and returns its exit code.
+ExitCode fail_to_start(const Error& error) {
+    complain(error);
+    return error.code == Errc::kIo ? ExitCode::kSetupFailed : ExitCode::kUsage;
+}
+
 }  // namespace
 
 struct GateCommand::Arguments {
@@ -82,8 +113,13 @@ struct GateCommand::Arguments {
     std::string scenario = kUsualScenario;
     std::vector<Override> overrides;
     BuildOptions build{.repository = ".", .cache = "build/gate-cache", .command = ""};
-    std::string bar = "5%";
-    std::string tail_bar = {};
+    std::vector<std::string> bars;
+    std::vector<std::string> tail_bars;
+    std::vector<std::string> exclusions;
+    std::string anchor;
+    bool no_anchor = false;
+    bool bisect = false;
+    std::optional<std::string> accept;
     std::string budget;
     std::string only;
     std::vector<std::string> commands;
@@ -93,6 +129,11 @@ struct GateCommand::Arguments {
 
     Result<GateSubject> subject() const;
     Status finish();
+    // Adds the options for thresholds, the anchor, the history and bisection.
+    void add_revision_options(CLI::App& gate);
+    ExitCode run_accept(Output output) const;
+    ExitCode run_bisection(const GateSubject& subject, const Registry& registry,
+                           Output output) const;
 };
 
 // Builds nothing before the scenario is known to be good.
@@ -104,10 +145,9 @@ Result<GateSubject> GateCommand::Arguments::subject() const {
         WALRUS_RETURN_IF_ERROR(check_benchmark_command(checked.back()));
     }
     if (!checked.empty()) {
-        subject.measure_commands = [this, checked](const GateSubject& builds,
-                                                   const std::string& directory,
-                                                   GateResult& result) {
-            gate_commands(checked, builds, options, directory, result);
+        subject.measure_commands = [checked](const GateSubject& builds, const GateOptions& with,
+                                             const std::string& directory, GateResult& result) {
+            gate_commands(checked, builds, with, directory, result);
         };
     }
     if (options.times && commands.empty()) {
@@ -127,9 +167,11 @@ Result<GateSubject> GateCommand::Arguments::subject() const {
     }
     subject.build_options = build;
     subject.build_options.toolchain = toolchain_variables();
+    if (bisect) return subject;
     const Builder builder(subject.build_options);
     WALRUS_RETURN_IF_ERROR(builder.check(base));
     WALRUS_RETURN_IF_ERROR(builder.check(head));
+    if (!anchor.empty()) WALRUS_RETURN_IF_ERROR(builder.check(anchor));
     for (auto [typed, side] : {std::pair{&base, &subject.base}, std::pair{&head, &subject.head}}) {
         if (options.on_progress)
             options.on_progress(*typed + ": building or locating the programs");
@@ -138,23 +180,23 @@ Result<GateSubject> GateCommand::Arguments::subject() const {
         *side = std::move(*built);
     }
     subject.accepted = read_accepted(builder.messages(subject.base, subject.head));
+    if (no_anchor || options.calibrate) return subject;
+    auto found = find_anchor(subject.build_options, anchor, subject.base, subject.head,
+                             [&](const std::string& line) { options.progress(line); });
+    if (!found) return std::move(found).error();
+    subject.anchor = std::move(*found);
     return subject;
 }
 
 Status GateCommand::Arguments::finish() {
     options.executable = std::filesystem::read_symlink("/proc/self/exe");
-    options.rules.first.bar = parse_share(bar);
-    if (options.rules.first.bar == 0) {
+    if (head.empty()) {
         return Error{Errc::kInvalidArgument,
-                     "--bar: \"" + bar + "\" is not a percentage (example: 5%)"};
+                     "head is required; pass two builds, as in: walrus-harness gate main HEAD"};
     }
-    options.tail_bar = tail_bar.empty() ? std::max(options.tail_bar, options.rules.first.bar)
-                                        : parse_share(tail_bar);
-    if (options.tail_bar == 0) {
-        return Error{Errc::kInvalidArgument,
-                     fmt::format("--tail-bar: \"{}\" is not a percentage below 100 (example: 25%)",
-                                 tail_bar)};
-    }
+    auto thresholds = Thresholds::parse(bars, tail_bars, exclusions);
+    if (!thresholds) return std::move(thresholds).error();
+    options.thresholds = std::move(*thresholds);
     if (!budget.empty()) {
         const auto parsed = parse_duration_ns(budget);
         if (!parsed) return Error{Errc::kInvalidArgument, "--budget: " + parsed.error().message};
@@ -169,7 +211,82 @@ Status GateCommand::Arguments::finish() {
     }
     options.counts = options.counts && !options.calibrate;
     options.calibrations = build.cache + "/calibration.json";
+    if (options.history.empty()) options.history = build.cache + "/history";
     return {};
+}
+
+void GateCommand::Arguments::add_revision_options(CLI::App& gate) {
+    gate.add_option("--bar,--threshold", bars,
+                    "Regression threshold: PERCENT for all rows (default: 5%), or PATTERN=PERCENT "
+                    "for the rows and costs that match a shell pattern. The last match wins")
+        ->allow_extra_args(false);
+    gate.add_option("--tail-bar", tail_bars,
+                    "Regression threshold for p99 and mean latencies, as a loss of speed: PERCENT "
+                    "or PATTERN=PERCENT. 50% allows twice the latency (default: 25%, or --bar if "
+                    "that is larger)")
+        ->allow_extra_args(false);
+    gate.add_option("--exclude", exclusions,
+                    "Do not judge the rows and costs that match this shell pattern. It can be "
+                    "given several times")
+        ->allow_extra_args(false);
+    CLI::Option* with_anchor = gate.add_option(
+        "--anchor", anchor,
+        "Also compare the head with this commit, unless a later commit has a Perf-Anchor line "
+        "(default: the newest commit with such a line)");
+    gate.add_flag("--no-anchor", no_anchor, "Compare the head only with the base")
+        ->excludes(with_anchor);
+    CLI::Option* history = gate.add_option(
+        "--history", options.history,
+        "Directory that keeps a small file for each result, for the history command (default: "
+        "history inside --cache)");
+    CLI::Option* calibrate = gate.add_flag(
+        "--calibrate", options.calibrate,
+        "Measure the gate's false alarm rate and sensitivity, using identical builds");
+    CLI::Option* bisects =
+        gate.add_flag("--bisect", bisect,
+                      "Find the commit between base and head that caused the largest regression")
+            ->excludes(calibrate);
+    calibrate->excludes(with_anchor)->excludes(history);
+    gate.add_option(
+            "--accept", accept,
+            "Measure nothing, and add an empty commit that accepts the regressions of an "
+            "earlier gate for this reason. Pass that gate's --out in place of base and head")
+        ->excludes(bisects)
+        ->excludes(calibrate);
+}
+
+ExitCode GateCommand::Arguments::run_accept(Output output) const {
+    if (!head.empty()) {
+        return fail_to_start({Errc::kInvalidArgument,
+                              "--accept takes the output directory of a failed gate, not two "
+                              "builds, as in: walrus-harness gate --accept 'checksums' perf"});
+    }
+    const auto commit = commit_acceptance(Repository(build.repository), base, *accept);
+    if (!commit) return fail_to_start(commit.error());
+    if (output == Output::kJson) {
+        fmt::print("{}\n", nlohmann::json{{"commit", commit->id}, {"lines", commit->lines}}.dump(
+                               1, ' ', false, nlohmann::json::error_handler_t::replace));
+    } else {
+        fmt::print("Added the commit {} with:\n  {}\n", commit->id,
+                   fmt::join(commit->lines, "\n  "));
+    }
+    return ExitCode::kOk;
+}
+
+ExitCode GateCommand::Arguments::run_bisection(const GateSubject& subject, const Registry& registry,
+                                               Output output) const {
+    // The options of a failed gate can stay on the command line, but a bisection adds no history.
+    GateOptions steps = options;
+    steps.history.clear();
+    const auto result = run_bisect(base, head, subject, registry, steps);
+    if (!result) return fail_to_start(result.error());
+    if (output == Output::kJson) {
+        fmt::print("{}\n", bisect_json(*result).dump(1));
+    } else {
+        fmt::print("{}\nWritten to {}: bisect.json, and a directory for each comparison\n",
+                   bisect_text(*result), options.out);
+    }
+    return code_of(*result);
 }
 
 GateCommand::GateCommand(CLI::App& app, std::string command_line)
@@ -181,8 +298,7 @@ GateCommand::GateCommand(CLI::App& app, std::string command_line)
     gate->footer(kGateExamples);
     gate->add_option("base", a.base, "Baseline build: a commit, a directory or a program")
         ->required();
-    gate->add_option("head", a.head, "Build with the change: a commit, a directory or a program")
-        ->required();
+    gate->add_option("head", a.head, "Build with the change: a commit, a directory or a program");
     CLI::Option* scenario =
         gate->add_option("--scenario", a.scenario,
                          "Scenario with the rows to measure (default: scenarios/gate.toml)");
@@ -205,12 +321,9 @@ GateCommand::GateCommand(CLI::App& app, std::string command_line)
         ->needs(run);
     gate->add_option("--set", a.overrides, "Override one scenario value, as key=value")
         ->allow_extra_args(false);
-    gate->add_option("--bar,--threshold", a.bar,
-                     "Regression threshold, as a percentage (default: 5%)");
-    gate->add_option("--tail-bar", a.tail_bar,
-                     "Regression threshold for p99 and mean latencies, as a loss of speed. 50% "
-                     "allows twice the latency (default: 25%, or --bar if that is larger)");
-    gate->add_option("--budget", a.budget, "Maximum time for measuring (default: 18m)");
+    a.add_revision_options(*gate);
+    gate->add_option("--budget", a.budget,
+                     "Maximum time for measuring one comparison (default: 18m)");
     gate->add_option("--only", a.only,
                      "Run one stage only: counts (instructions, system calls and other costs per "
                      "record) or times (the scenario's rows)")
@@ -227,8 +340,6 @@ GateCommand::GateCommand(CLI::App& app, std::string command_line)
     gate->add_option(
         "--build", a.build.command,
         "Shell command that builds a commit, run in its source directory (default: build Walrus)");
-    gate->add_flag("--calibrate", a.options.calibrate,
-                   "Measure the gate's false alarm rate and sensitivity, using identical builds");
     gate->add_flag("--quiet", a.quiet, "Do not print progress");
 }
 
@@ -236,6 +347,7 @@ GateCommand::~GateCommand() = default;
 
 ExitCode GateCommand::run(const Registry& registry, const Terminal& terminal) {
     Arguments& a = *arguments_;
+    if (a.accept) return a.run_accept(terminal.output);
     if (const Status finished = a.finish(); !finished) {
         complain(finished.error());
         return ExitCode::kUsage;
@@ -244,10 +356,7 @@ ExitCode GateCommand::run(const Registry& registry, const Terminal& terminal) {
         a.options.on_progress = [](const std::string& line) { fmt::print(stderr, "{}\n", line); };
     }
     const auto subject = a.subject();
-    if (!subject) {
-        complain(subject.error());
-        return subject.error().code == Errc::kIo ? ExitCode::kSetupFailed : ExitCode::kUsage;
-    }
+    if (!subject) return fail_to_start(subject.error());
     note_signals_instead_of_dying();
     std::optional<BundleClaim> claim;
     if (a.options.out.empty()) {
@@ -255,6 +364,7 @@ ExitCode GateCommand::run(const Registry& registry, const Terminal& terminal) {
         claim.emplace(fmt::format("bundles/{:%Y%m%d-%H%M%S}-gate", fmt::gmtime(seconds)));
         a.options.out = claim->directory();
     }
+    if (a.bisect) return a.run_bisection(*subject, registry, terminal.output);
     const auto result = run_gate(*subject, registry, a.options);
     if (!result) {
         complain(result.error());
@@ -266,6 +376,10 @@ ExitCode GateCommand::run(const Registry& registry, const Terminal& terminal) {
     } else {
         fmt::print("{}\nWritten to {}: comment.md, gate.json, junit.xml\n", gate_text(*result),
                    a.options.out);
+        if (!result->head.commit.empty() && !acceptances(*result).empty()) {
+            fmt::print("If the regression is intended: walrus-harness gate --accept REASON {}\n",
+                       a.options.out);
+        }
     }
     return code_of(*result);
 }

@@ -9,7 +9,8 @@ walrus_room(harness_gate COLD
   HEADERS accept.h build.h calibration.h counts.h decision.h gate_result.h gate_row.h gate_run.h
           meter.h session.h side.h command/benchmark_output.h command/command_meter.h
           command/command_gate.h command/benchmark_figure.h command/benchmark_selection.h
-          reading.h gated_limit.h sides/side_environment.h
+          reading.h gated_limit.h sides/side_environment.h thresholds.h revisions/anchor.h
+          revisions/accept_commit.h revisions/bisect_run.h revisions/repository.h gate_words.h
   SOURCES accept.cc build.cc calibration.cc calibration_file.cc counter.cc counts.cc decision.cc
           engine_program.cc gate_result.cc gate_row.cc gate_run.cc gate_text.cc gate_words.cc
           meter.cc session.cc side.cc signed_rank.cc command/benchmark_output.cc
@@ -19,14 +20,18 @@ walrus_room(harness_gate COLD
           command/stored_results.cc
           ${CMAKE_CURRENT_BINARY_DIR}/engine_load.cc reading.cc gated_limit.cc
           sides/file_origin.cc sides/file_trace.cc sides/file_use.cc sides/side_audit.cc
-          side_check.cc sides/side_environment.cc sides/side_trees.cc
+          side_check.cc sides/side_environment.cc sides/side_trees.cc thresholds.cc
+          revisions/accept_commit.cc revisions/anchor.cc revisions/bisect_run.cc
+          revisions/bisect_text.cc revisions/bisection.cc revisions/repository.cc
+          history_record.cc row_settings.cc
   DEPS         walrus::base walrus::harness_driver walrus::harness_runner walrus::harness_scenario
                walrus::harness_stats nlohmann_json::nlohmann_json
   PRIVATE_DEPS fmt::fmt walrus::harness_metrics walrus::harness_report
   TESTS        accept_test.cc calibration_test.cc counts_test.cc decision_test.cc
                gate_result_test.cc meter_test.cc session_test.cc signed_rank_test.cc
                command/benchmark_output_test.cc command/benchmark_selection_test.cc
-               command/tool_results_test.cc command/real_outputs_test.cc
+               command/tool_results_test.cc command/real_outputs_test.cc thresholds_test.cc
+               revisions/bisection_test.cc
   TEST_DEPS    walrus::testing
 )
 
@@ -42,6 +47,8 @@ if(WALRUS_BUILD_TESTS AND NOT WALRUS_SANITIZE AND TARGET walrus::wal)
   set_tests_properties(harness.gate PROPERTIES COST 100)
   walrus_harness_script_test(harness.gate_checkout checkout_test.py)
   walrus_harness_script_test(harness.gate_sides sides/sides_test.py)
+  walrus_harness_script_test(harness.gate_revisions revisions/revisions_test.py
+                             ${PROJECT_SOURCE_DIR})
   walrus_harness_script_test(harness.gate_pauses gate_pauses_test.py)
   walrus_harness_script_test(harness.command_gate command/command_gate_test.py)
   walrus_harness_script_test(harness.gate_tools command/gate_tools_test.py

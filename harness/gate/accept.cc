@@ -68,4 +68,38 @@ AcceptedLosses read_accepted(std::string_view messages) {
     return losses;
 }
 
+AcceptedLosses accumulated(const AcceptedLosses& losses) {
+    AcceptedLosses sums{.rows = {}, .removals = losses.removals, .problems = {}};
+    for (const Accepted& line : losses.rows) {
+        auto sum = std::ranges::find(sums.rows, line.row, &Accepted::row);
+        if (sum == sums.rows.end()) {
+            sum = sums.rows.insert(sum, {.row = line.row, .reason = line.reason});
+        } else {
+            sum->reason += "; " + line.reason;
+        }
+        sum->steps.push_back(line.share);
+    }
+    return sums;
+}
+
+std::optional<Accepted> with_benchmark(std::optional<Accepted> own,
+                                       const std::optional<Accepted>& benchmark) {
+    if (!own) return benchmark;
+    if (benchmark)
+        own->steps.insert(own->steps.end(), benchmark->steps.begin(), benchmark->steps.end());
+    return own;
+}
+
+double raise_threshold(double threshold, Accepted& accepted, bool is_rise) {
+    if (accepted.steps.empty()) return std::max(threshold, accepted.share);
+    const auto add = [&](double one, double other) {
+        return is_rise ? (1 + one) * (1 + other) - 1 : 1 - (1 - one) * (1 - other);
+    };
+    accepted.share = 0;
+    for (const double step : accepted.steps) {
+        if (is_rise || step < 1) accepted.share = add(accepted.share, step);
+    }
+    return add(threshold, accepted.share);
+}
+
 }  // namespace walrus::harness

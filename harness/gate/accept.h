@@ -4,8 +4,10 @@
 //
 // The row may lose up to so much, in the range of commits that is judged; more still fails.
 // The word "removed" in place of PERCENT allows the head to lack the benchmark.
+// Against the anchor (revisions/anchor.h), all lines of a row and its threshold add up.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -16,6 +18,8 @@ struct Accepted {
     std::string row;   // As as_file_name() writes it.
     double share = 0;  // 0.12 for 12 %.
     std::string reason;
+    // The shares of all lines that add up.  It is empty unless accumulated() has set it.
+    std::vector<double> steps = {};
 };
 
 struct AcceptedLosses {
@@ -34,5 +38,14 @@ double parse_share(std::string_view text);
 
 // Of the messages of commits, one after the other.
 AcceptedLosses read_accepted(std::string_view messages);
+
+// Returns the losses as they apply against the anchor, with one entry for all lines of a row.
+AcceptedLosses accumulated(const AcceptedLosses& losses);
+// Returns what is accepted for a metric, given its own lines and those of its whole benchmark.
+std::optional<Accepted> with_benchmark(std::optional<Accepted> own,
+                                       const std::optional<Accepted>& benchmark);
+// Returns `threshold` raised by the accepted regression.  With `is_rise` the shares are rises of an
+// amount, and otherwise losses.  Sets the share of an accumulated entry to the total of its steps.
+double raise_threshold(double threshold, Accepted& accepted, bool is_rise);
 
 }  // namespace walrus::harness

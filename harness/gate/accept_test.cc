@@ -29,5 +29,17 @@ TEST(AcceptTest, ALineThatSaysTooLittleIsNamed) {
     EXPECT_TRUE(read_accepted("It speaks of Perf-Accept: nothing more").problems.empty());
 }
 
+TEST(AcceptTest, AgainstTheAnchorAllLinesAndTheThresholdAddUp) {
+    const AcceptedLosses lines = read_accepted(
+        "Perf-Accept: row 20% checksums\nPerf-Accept: other 9% x\nPerf-Accept: row 50% tls\n");
+    Accepted largest = *lines.find("row");
+    EXPECT_DOUBLE_EQ(raise_threshold(0.05, largest, false), 0.5);
+    Accepted sum = *accumulated(lines).find("row");
+    EXPECT_EQ(sum.reason, "checksums; tls");
+    EXPECT_NEAR(raise_threshold(0.05, sum, false), 1 - 0.95 * 0.8 * 0.5, 1e-12);
+    EXPECT_NEAR(sum.share, 0.6, 1e-12);
+    EXPECT_NEAR(raise_threshold(0.02, sum, true), 1.02 * 1.2 * 1.5 - 1, 1e-12);
+}
+
 }  // namespace
 }  // namespace walrus::harness

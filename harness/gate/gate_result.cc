@@ -88,6 +88,8 @@ nlohmann::json json_of(const GatedRow& row) {
     }
     const Change& change = row.outcome.change;
     return {{"id", row.id},
+            {"lower_is_better", limits_rise(row.unit) || row.unit == FigureUnit::kInverseBytes},
+            {"head_shown", middles_of(row).head},
             {"name", row.name},
             {"workload", row.workload},
             {"left_out", row.left_out},
@@ -119,6 +121,7 @@ nlohmann::json json_of(const CountedProgram& program) {
                          {"rise", cost.change.rise},
                          {"limit", cost.limit},
                          {"accepted", json_of(cost.accepted)},
+                         {"excluded", cost.excluded},
                          {"regressed", cost.regressed()}});
     }
     return {{"name", program.name},
@@ -151,6 +154,52 @@ std::string test_case(const std::string& name, const std::string& element,
         escape_xml(name), element, escape_xml(message));
 }
 
+// Returns the verdict of the comparison with the base alone.
+GateEnd end_against_base(const GateResult& result) {
+    const GateTally all = tally(result);
+    // A calibration slows rows down on purpose.  Its results are the error rates, not the verdicts.
+    if (all.regressed > 0 && !result.calibrates) return GateEnd::kRegressed;
+    if (all.failed > 0) return GateEnd::kFailed;
+    if (result.interrupted) return GateEnd::kInterrupted;
+    if (all.missed_limits > 0) return GateEnd::kExpectationMissed;
+    if (all.unchanged + all.improved + all.inconclusive + all.regressed == 0)
+        return GateEnd::kNothing;
+    const int undecided = result.calibrates ? 0 : all.inconclusive + all.inconclusive_limits;
+    return undecided + all.left_out > 0 || result.has_doubts ? GateEnd::kInconclusive
+                                                             : GateEnd::kPassed;
+}
+
+// Calls `add` with the name, the JUnit element and the message of each test case.
+template <class Add>
+void add_test_cases(const GateResult& result, const Add& add) {
+    for (const GatedRow& row : result.rows) {
+        const GateVerdict verdict = row.outcome.verdict;
+        const bool bad = !row.failed.empty() || verdict == GateVerdict::kRegressed;
+        const bool unknown = !row.left_out.empty() || verdict == GateVerdict::kInconclusive;
+        add(row.name,
+            bad       ? "failure"
+            : unknown ? "skipped"
+                      : "",
+            fmt::format("{} {}", change_text(row), verdict_of(row)));
+        for (const GatedLimit& limit : row.limits) {
+            const char* unmet = limit.verdict() == LimitVerdict::kMissed ? "failure" : "skipped";
+            add(fmt::format("{}: {}", row.name, limit.expectation),
+                limit.verdict() == LimitVerdict::kMet ? "" : unmet, limit.text());
+        }
+    }
+    for (const CountedProgram& program : result.programs) {
+        if (!program.left_out.empty()) add(program.name, "skipped", program.left_out);
+        for (const CountedCost& cost : program.costs) {
+            add(cost.id,
+                cost.regressed() ? "failure"
+                : cost.excluded  ? "skipped"
+                                 : "",
+                fmt::format("{} instead of {} per {}", amount(cost.change.head),
+                            amount(cost.change.base), result.cost_unit));
+        }
+    }
+}
+
 }  // namespace
 
 void set_threshold(GatedRow& row, double bar, std::optional<Accepted> accepted,
@@ -161,7 +210,7 @@ void set_threshold(GatedRow& row, double bar, std::optional<Accepted> accepted,
     } else {
         row.accepted = std::move(accepted);
     }
-    row.bar = std::max(bar, row.accepted ? row.accepted->share : 0);
+    row.bar = row.accepted ? raise_threshold(bar, *row.accepted, limits_rise(row.unit)) : bar;
     // Allocations have no noise, so a rise of exactly the threshold must not depend on rounding.
     constexpr double kRoundingMargin = 1e-6;
     if (limits_rise(row.unit)) row.bar = 1 - (1 - kRoundingMargin) / (1 + row.bar);
@@ -173,16 +222,11 @@ void GateResult::add_doubt(std::string note) {
 }
 
 GateEnd GateResult::end() const {
-    const GateTally all = tally(*this);
-    // A calibration slows rows down on purpose.  Its results are the error rates, not the verdicts.
-    if (all.regressed > 0 && !calibrates) return GateEnd::kRegressed;
-    if (all.failed > 0) return GateEnd::kFailed;
-    if (interrupted) return GateEnd::kInterrupted;
-    if (all.missed_limits > 0) return GateEnd::kExpectationMissed;
-    if (all.unchanged + all.improved + all.inconclusive + all.regressed == 0)
-        return GateEnd::kNothing;
-    const int undecided = calibrates ? 0 : all.inconclusive + all.inconclusive_limits;
-    return undecided + all.left_out > 0 || has_doubts ? GateEnd::kInconclusive : GateEnd::kPassed;
+    const GateEnd own = end_against_base(*this);
+    const GateEnd other = anchor ? anchor->end() : GateEnd::kPassed;
+    if (own == GateEnd::kRegressed || other == GateEnd::kPassed) return own;
+    if (other == GateEnd::kRegressed || other == GateEnd::kFailed) return other;
+    return own == GateEnd::kPassed ? GateEnd::kInconclusive : own;
 }
 
 nlohmann::json gate_json(const GateResult& result) {
@@ -202,6 +246,8 @@ nlohmann::json gate_json(const GateResult& result) {
             {"notes", result.notes},
             {"counted", programs},
             {"not_judged", unjudged_json(result)},
+            {"anchor", result.anchor ? gate_json(*result.anchor) : nlohmann::json()},
+            {"to_accept", acceptances(result)},
             {"rows", rows}};
 }
 
@@ -214,28 +260,12 @@ std::string gate_junit(const GateResult& result) {
         if (std::string_view(element) == "failure") ++failures;
         if (std::string_view(element) == "skipped") ++skipped;
     };
-    for (const GatedRow& row : result.rows) {
-        const GateVerdict verdict = row.outcome.verdict;
-        const bool bad = !row.failed.empty() || verdict == GateVerdict::kRegressed;
-        const bool unknown = !row.left_out.empty() || verdict == GateVerdict::kInconclusive;
-        add(row.name,
-            bad       ? "failure"
-            : unknown ? "skipped"
-                      : "",
-            fmt::format("{} {}", change_text(row), verdict_of(row)));
-        for (const GatedLimit& limit : row.limits) {
-            const char* unmet = limit.verdict() == LimitVerdict::kMissed ? "failure" : "skipped";
-            add(fmt::format("{}: {}", row.name, limit.expectation),
-                limit.verdict() == LimitVerdict::kMet ? "" : unmet, limit.text());
-        }
-    }
-    for (const CountedProgram& program : result.programs) {
-        if (!program.left_out.empty()) add(program.name, "skipped", program.left_out);
-        for (const CountedCost& cost : program.costs) {
-            add(cost.id, cost.regressed() ? "failure" : "",
-                fmt::format("{} instead of {} per {}", amount(cost.change.head),
-                            amount(cost.change.base), result.cost_unit));
-        }
+    add_test_cases(result, add);
+    if (result.anchor) {
+        add_test_cases(*result.anchor,
+                       [&](const std::string& name, const char* element, const std::string& why) {
+                           add(name + " since the anchor", element, why);
+                       });
     }
     return fmt::format(
         "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuite name=\"walrus-harness gate\" "

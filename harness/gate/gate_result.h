@@ -3,6 +3,7 @@
 
 #include <array>
 #include <cstdint>
+#include <memory>
 #include <nlohmann/json_fwd.hpp>
 #include <optional>
 #include <string>
@@ -94,9 +95,12 @@ struct GatedRow {
     std::vector<GatedLimit> limits = {};
     std::optional<StoredFigures> stored = {};
     bool has_interval = true;  // It is false if the values have no samples, or never varied.
+    // The names of the benchmarks of which the row is a metric.  Their patterns apply to it.
+    std::vector<std::string> benchmarks = {};
+    bool excluded = false;  // The user has excluded the row, which is then also left out.
 };
 
-// Sets the row's threshold to `bar`, or to the accepted regression if that is larger.  Both limit
+// Sets the row's threshold to `bar`, raised by the accepted regression.  Both limit
 // the rise of allocations, and the loss of any other figure.  Adds a note if it ignores `accepted`.
 void set_threshold(GatedRow& row, double bar, std::optional<Accepted> accepted,
                    std::vector<std::string>& notes);
@@ -106,9 +110,10 @@ struct CountedCost {
     CostChange change;
     double limit = 0;
     std::optional<Accepted> accepted = {};
+    bool excluded = false;
 
-    bool regressed() const { return change.rise > limit; }
-    bool improved() const { return change.rise < -limit; }
+    bool regressed() const { return !excluded && change.rise > limit; }
+    bool improved() const { return !excluded && change.rise < -limit; }
 };
 
 // One program of both builds.
@@ -145,9 +150,12 @@ struct GateResult {
     std::vector<GatedRow> rows;
     std::vector<UnjudgedMetric> unjudged;
     bool has_doubts = false;
+    // The comparison of the head with the anchor, which is its `base`.  It is null without one.
+    std::shared_ptr<const GateResult> anchor;
 
     // Adds a note that keeps the gate from passing.
     void add_doubt(std::string note);
+    // Returns the verdict of both comparisons, with the base and with the anchor.
     GateEnd end() const;
 };
 

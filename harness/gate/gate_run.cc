@@ -7,7 +7,6 @@
 #include <map>
 #include <nlohmann/json.hpp>
 #include <optional>
-#include <set>
 #include <utility>
 
 #include "harness/driver/file_descriptor.h"
@@ -15,6 +14,8 @@
 #include "harness/gate/counter.h"
 #include "harness/gate/engine_program.h"
 #include "harness/gate/gate_words.h"
+#include "harness/gate/history_record.h"
+#include "harness/gate/row_settings.h"
 #include "harness/gate/side_check.h"
 #include "harness/metrics/paced_clock.h"
 #include "harness/report/summary.h"
@@ -87,7 +88,6 @@ public:
         }
         if (!subject_.measure_commands && options_.times) measure();
         if (subject_.measure_commands) measure_commands();
-        if (result_.end() != GateEnd::kNothing) note_unused_acceptance();
         result_.interrupted = noted_signal() != 0;
         result_.elapsed_ns = now_ns() - begin_ns;
         return std::move(result_);
@@ -130,12 +130,13 @@ private:
                 gated.name += fmt::format(", slowed by {} %", row.slower_percent);
             }
             check_builds(row, gated);
-            set_threshold(gated, options_.rules.first.bar, accepted_for(subject_, row.id),
-                          result_.notes);
+            gated.benchmarks = {row.row.name};
+            apply_threshold(gated, options_, accepted_for(subject_, row.id), result_.notes);
             sources_.push_back({.row = result_.rows.size()});
             result_.rows.push_back(std::move(gated));
         }
         if (!options_.calibrate) add_tail_rows();
+        for (GatedRow& row : result_.rows) apply_exclusion(row, options_);
         Session session = begin_session(result_, options_, now_ns());
         while (noted_signal() == 0) {
             const auto pair = session.next(now_ns());
@@ -159,12 +160,14 @@ private:
             if (!result_.rows[i].left_out.empty() || !result_.rows[i].failed.empty()) continue;
             for (const GateMetric metric : tail_metrics_of(rows_[i])) {
                 GatedRow tail = result_.rows[i];
+                tail.benchmarks.push_back(tail.name);
                 tail.id += fmt::format("-{}", gate_metric_name(metric));
                 tail.name += fmt::format(", {} latency", gate_metric_name(metric));
                 tail.is_tail = true;
                 tail.unit = FigureUnit::kInverseSeconds;
-                const auto own = accepted_for(subject_, tail.id);
-                set_threshold(tail, options_.tail_bar, own ? own : tail.accepted, result_.notes);
+                apply_threshold(tail, options_,
+                                with_benchmark(accepted_for(subject_, tail.id), tail.accepted),
+                                result_.notes);
                 sources_.push_back({.row = i, .metric = metric});
                 result_.rows.push_back(std::move(tail));
             }
@@ -174,7 +177,7 @@ private:
     void measure_commands() {
         const auto directory = workspace_.make_directory("commands");
         if (!directory) return result_.notes.push_back(directory.error().message);
-        subject_.measure_commands(subject_, *directory, result_);
+        subject_.measure_commands(subject_, options_, *directory, result_);
         workspace_.remove_directory(*directory);
     }
 
@@ -336,20 +339,6 @@ private:
         }
     }
 
-    void note_unused_acceptance() {
-        std::set<std::string> ids;
-        for (const GatedRow& row : result_.rows) ids.insert(row.id);
-        for (const CountedProgram& program : result_.programs) {
-            for (const CountedCost& cost : program.costs) ids.insert(cost.id);
-        }
-        for (const Accepted& accepted : subject_.accepted.rows) {
-            if (ids.contains(accepted.row)) continue;
-            result_.notes.push_back(
-                fmt::format("Perf-Accept: {}: the scenario has no such row, so the line is ignored",
-                            accepted.row));
-        }
-    }
-
     const GateSubject& subject_;
     const Registry& registry_;
     const GateOptions& options_;
@@ -364,6 +353,11 @@ private:
     GateResult result_;
 };
 
+// Servers run in directories of their own, so their paths must not depend on ours.
+std::string absolute_or_empty(const std::string& path) {
+    return path.empty() ? path : std::filesystem::absolute(path).string();
+}
+
 // Unknown settings and impossible rows, before anything is measured.  Systems that a build lacks
 // are left out, each with its reason.
 Status check_scenario(const GateSubject& subject, const Registry& registry) {
@@ -374,6 +368,38 @@ Status check_scenario(const GateSubject& subject, const Registry& registry) {
         system = std::move(*on_head);
     }
     return check_against(placed, registry);
+}
+
+// Measures the head against the anchor, unless the comparison with the base has already failed.
+Status compare_with_anchor(const GateSubject& subject, const Registry& registry,
+                           const GateOptions& options, const std::string& run_name,
+                           GateResult& result) {
+    const Anchor& anchor = subject.anchor;
+    result.notes.insert(result.notes.end(), anchor.notes.begin(), anchor.notes.end());
+    if (!anchor.problem.empty()) result.add_doubt(anchor.problem);
+    const GateEnd end = result.end();
+    if (!anchor.build || result.interrupted || end == GateEnd::kNothing || end == GateEnd::kFailed)
+        return {};
+    options.progress(fmt::format("comparing the head with the anchor {}", anchor.build->typed));
+    GateSubject since = subject;
+    since.base = *anchor.build;
+    since.accepted = anchor.accepted;
+    const auto workspace = Workspace::create(absolute_or_empty(options.out + "/anchor"),
+                                             absolute_or_empty(options.data), run_name);
+    if (!workspace) return workspace.error();
+    GateResult measured = GateRun(since, registry, options, *workspace).run();
+    workspace->close();
+    // The comparison with the base has checked the head's expectations.
+    for (GatedRow& row : measured.rows) row.limits.clear();
+    if (tally(measured).left_out > tally(result).left_out) {
+        measured.notes.emplace_back(
+            "if the anchor is too old for a benchmark, move it with a Perf-Anchor line in a commit "
+            "message");
+    }
+    result.interrupted = measured.interrupted;
+    result.elapsed_ns += measured.elapsed_ns;
+    result.anchor = std::make_shared<const GateResult>(std::move(measured));
+    return {};
 }
 
 Status write_results(const GateResult& result, const std::string& out) {
@@ -426,10 +452,9 @@ CountedProgram count_builds(const std::string& name, std::size_t kinds, const Ga
         for (std::size_t i = 0; i < kinds; ++i) {
             const auto cost = static_cast<Cost>(i);
             CountedCost counted{.id = as_file_name(fmt::format("{} {}", name, cost_name(cost))),
-                                .change = change_of(cost, base, head),
-                                .limit = options.cost_limit};
+                                .change = change_of(cost, base, head)};
             counted.accepted = accepted_for(subject, counted.id);
-            if (counted.accepted) counted.limit = std::max(counted.limit, counted.accepted->share);
+            apply_cost_settings(program, counted, options);
             program.costs.push_back(std::move(counted));
         }
     } while (program.takes < kMostTakes && noted_signal() == 0 &&
@@ -493,15 +518,19 @@ Result<GateResult> run_gate(const GateSubject& subject, const Registry& registry
     }
     SystemRandom random;
     const std::string uuid = make_uuid(random);
-    // Servers run in directories of their own, so their paths must not depend on ours.
-    const auto absolute = [](const std::string& path) {
-        return path.empty() ? path : std::filesystem::absolute(path).string();
-    };
-    const auto workspace = Workspace::create(absolute(options.out), absolute(options.data),
-                                             uuid.substr(0, uuid.find('-')));
+    const std::string run_name = uuid.substr(0, uuid.find('-'));
+    const auto workspace = Workspace::create(absolute_or_empty(options.out),
+                                             absolute_or_empty(options.data), run_name);
     if (!workspace) return workspace.error();
     GateResult result = GateRun(subject, registry, options, *workspace).run();
     workspace->close();
+    if (result.end() != GateEnd::kNothing) note_unused_settings(subject, options, result);
+    if (const Status compared = compare_with_anchor(subject, registry, options, run_name, result);
+        !compared) {
+        result.add_doubt("the gate cannot compare with the anchor: " + compared.error().message);
+    }
+    if (const Status kept = keep_in_history(result, options.history, run_name); !kept)
+        result.add_doubt("the result is not in the history: " + kept.error().message);
     WALRUS_RETURN_IF_ERROR(write_results(result, options.out));
     return result;
 }

@@ -13,10 +13,17 @@
 #include "harness/gate/gate_result.h"
 #include "harness/gate/meter.h"
 #include "harness/gate/session.h"
+#include "harness/gate/thresholds.h"
 #include "harness/scenario/scenario.h"
 #include "walrus/base/result.h"
 
 namespace walrus::harness {
+
+// The only row or cost that a step of a bisection judges.
+struct GateFocus {
+    std::string id;
+    double threshold = 0;  // As a loss, also for an amount whose rise is otherwise limited.
+};
 
 struct GateOptions {
     std::string executable;  // This program.
@@ -24,10 +31,12 @@ struct GateOptions {
     std::string data;        // Where systems keep their data; "" = inside `out`.
     std::string command_line;
     SessionRules rules = default_session_rules();
-    double tail_bar = 0.25;    // The loss that matters for a p99 or a mean latency.
+    Thresholds thresholds = {};
+    std::optional<GateFocus> focus = {};
     double cost_limit = 0.02;  // Of every cost of a record.
     std::uint64_t seed = 1;
     std::string calibrations = {};  // File of known errors (calibration_file.h); "": none.
+    std::string history = {};       // Directory that keeps a small file for each result, or "".
     // Base and head are equal: measures the gate's own errors instead, and adds them to the file.
     bool calibrate = false;
     bool rerun_all = false;  // A suspicion is confirmed with all benchmarks of its command.
@@ -40,6 +49,15 @@ struct GateOptions {
     }
 };
 
+// An older commit with which the head is also compared.  See revisions/anchor.h.
+struct Anchor {
+    // It is empty if there is no anchor, or if the anchor is the base or the head.
+    std::optional<Build> build;
+    AcceptedLosses accepted;  // The accumulated lines of all commits since the anchor.
+    std::vector<std::string> notes;
+    std::string problem;  // Why the anchor cannot be measured, or "".
+};
+
 // What is compared, and what was said about it.
 struct GateSubject {
     Build base;
@@ -48,7 +66,9 @@ struct GateSubject {
     AcceptedLosses accepted;
     BuildOptions build_options = {};
     // If it is set, it measures instead of the scenario.  It gets a directory for temporary files.
-    std::function<void(const GateSubject&, const std::string&, GateResult&)> measure_commands = {};
+    std::function<void(const GateSubject&, const GateOptions&, const std::string&, GateResult&)>
+        measure_commands = {};
+    Anchor anchor = {};
 };
 
 // Every row of the scenario on every one of its systems.
@@ -74,6 +94,7 @@ void add_known_errors(
     const std::function<std::string(std::size_t row)>& key_of,
     const std::function<std::optional<CalibrationPairs>(std::size_t row)>& pairs_of);
 
+// Compares the head with the base, and then with the anchor.
 // Writes gate.json, comment.md and junit.xml into `out`, whatever the verdict, and also when it is
 // interrupted.  An error: nothing could be begun; kInvalidArgument when the scenario is to blame.
 Result<GateResult> run_gate(const GateSubject& subject, const Registry& registry,

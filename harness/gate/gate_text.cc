@@ -68,7 +68,7 @@ std::vector<Measured> rows_of(const GateResult& result) {
             {.cells = {row.name, middles.base, middles.head, change_text(row), verdict_of(row)},
              .errors = known_errors(row),
              .detectable = detectable_text(row),
-             .notable = !passed || is_accepted,
+             .notable = (!passed && !row.excluded) || is_accepted,
              .is_accepted = is_accepted});
     }
     return lines;
@@ -188,33 +188,59 @@ std::vector<std::string> remarks_of(const GateResult& result) {
                                           limit.expectation, limit.text()));
     }
     remarks.insert(remarks.end(), result.notes.begin(), result.notes.end());
+    if (!result.anchor) return remarks;
+    for (const std::string& note : result.anchor->notes) {
+        if (std::ranges::find(result.notes, note) == result.notes.end())
+            remarks.push_back("against the anchor: " + note);
+    }
+    if (tally(*result.anchor).regressed > 0 && tally(result).regressed == 0) {
+        remarks.push_back(fmt::format(
+            "The loss since the anchor includes earlier commits. To find its cause, run the same "
+            "gate with: --bisect {} {}",
+            result.anchor->base.commit, result.head.typed));
+    }
     return remarks;
+}
+
+// Returns the rows and costs of the comparison with the anchor.  With `only_notable`, it omits
+// those that need no attention in this change, such as losses that were accepted earlier.
+std::vector<Measured> anchor_lines(const GateResult& result, bool only_notable) {
+    if (!result.anchor) return {};
+    std::vector<Measured> lines = rows_of(*result.anchor);
+    for (std::size_t i = 0; i < lines.size(); ++i) {
+        if (!result.anchor->rows[i].required) lines[i].notable = false;
+    }
+    std::ranges::copy(costs_of(*result.anchor), std::back_inserter(lines));
+    if (only_notable) {
+        std::erase_if(lines, [](const Measured& line) {
+            return !line.notable || line.is_accepted || line.cells.back().starts_with("improved");
+        });
+    }
+    return lines;
+}
+
+std::string anchor_title(const GateResult& result) {
+    return result.anchor ? "since the anchor " + revision_text(result.anchor->base) : "";
+}
+
+// Returns what the comparison with the anchor adds to the headline, or "" if it passed.
+std::string anchor_headline(const GateResult& result) {
+    if (!result.anchor || result.anchor->end() == GateEnd::kPassed) return "";
+    const GateTally all = tally(*result.anchor);
+    const auto counted = [](int count, const char* what) {
+        return fmt::format("{} {}{} since the anchor", count, what, count == 1 ? "" : "s");
+    };
+    if (all.regressed > 0) return counted(all.regressed, "regression");
+    if (all.failed > 0) return counted(all.failed, "failure");
+    if (all.suspected > 0) return counted(all.suspected, "suspected regression");
+    return "inconclusive against the anchor";
 }
 
 // What a reviewer may write, where the change is wanted.
 std::string how_to_accept(const GateResult& result) {
     std::string lines;
-    const auto add = [&](const std::string& id, double loss) {
-        lines += fmt::format("Perf-Accept: {} {:.0f}% REASON\n", id, std::ceil(loss * 100) + 1);
-    };
-    for (const GatedRow& row : result.rows) {
-        const bool lost = row.left_out.empty() && row.outcome.verdict == GateVerdict::kRegressed;
-        const double loss = -row.outcome.change.low;
-        if (row.vanished) {
-            lines += fmt::format("Perf-Accept: {} removed REASON\n", row.id);
-        } else if (lost && limits_rise(row.unit)) {
-            add(row.id, loss / (1 - loss));
-        } else if (lost && loss > 0.98) {  // Rounding up would reach 100 %, which is not accepted.
-            lines += fmt::format("Perf-Accept: {} {:.8g}% REASON\n", row.id, 100 - 90 * (1 - loss));
-        } else if (lost) {
-            add(row.id, loss);
-        }
-    }
-    for (const CountedProgram& program : result.programs) {
-        for (const CountedCost& cost : program.costs) {
-            if (cost.regressed()) add(cost.id, cost.change.rise);
-        }
-    }
+    for (const std::string& each : acceptances(result))
+        lines += fmt::format("Perf-Accept: {} REASON\n", each);
     if (lines.empty()) return "";
     return "\nTo accept an intended regression, add this to a commit message:\n\n```\n" + lines +
            "```\n";
@@ -246,11 +272,13 @@ std::string gate_headline(const GateResult& result) {
     }
     if (result.end() != GateEnd::kNothing)
         add(all.left_out, "row not measured", "rows not measured");
+    if (const std::string since = anchor_headline(result); !since.empty()) parts.push_back(since);
     if (result.has_doubts && parts.empty()) parts.emplace_back("inconclusive");
     const auto accepted = std::ranges::count_if(rows_of(result), &Measured::is_accepted) +
                           std::ranges::count_if(costs_of(result), &Measured::is_accepted);
     add(static_cast<int>(accepted), "accepted loss", "accepted losses");
     add(all.improved, "improvement", "improvements");
+    add(all.excluded, "row excluded", "rows excluded");
     add(static_cast<int>(result.unjudged.size()), "metric not judged", "metrics not judged");
     return fmt::format("{}", fmt::join(parts, ", "));
 }
@@ -263,14 +291,17 @@ std::string gate_markdown(const GateResult& result) {
         std::ranges::copy_if(*lines, std::back_inserter(notable), &Measured::notable);
     }
     std::string text = fmt::format("**Performance: {}**\n", gate_headline(result));
-    text += measured_markdown("changed or inconclusive", notable, false) + how_to_accept(result);
+    text += measured_markdown("changed or inconclusive", notable, false) +
+            measured_markdown(anchor_title(result), anchor_lines(result, true), false) +
+            how_to_accept(result);
     text += gate_table_markdown(unjudged_table(result));
     for (const std::string& note : remarks_of(result)) text += "\n" + markdown_text(note) + "\n";
     text +=
         fmt::format("\n<details><summary>All results: {} timed rows, {} costs per {}</summary>\n",
                     rows.size(), costs.size(), result.cost_unit);
     text += measured_markdown("row", rows, has_pairs(result)) +
-            measured_markdown("cost per " + result.cost_unit, costs, false);
+            measured_markdown("cost per " + result.cost_unit, costs, false) +
+            measured_markdown(anchor_title(result), anchor_lines(result, false), false);
     return text + fmt::format("\n{} against {}, {}. To repeat it:\n\n{}</details>\n",
                               markdown_text(revision_text(result.head)),
                               markdown_text(revision_text(result.base)),
@@ -283,6 +314,7 @@ std::string gate_text(const GateResult& result) {
                                    revision_text(result.head), revision_text(result.base));
     text += terminal_table("row", rows_of(result), has_pairs(result));
     text += terminal_table("cost per " + result.cost_unit, costs_of(result), false);
+    text += terminal_table(anchor_title(result), anchor_lines(result, false), false);
     if (const auto table = unjudged_table(result); !table.empty())
         text += "\n" + align_columns(table, table.front().size());
     for (const std::string& note : remarks_of(result)) text += "\n" + note + "\n";

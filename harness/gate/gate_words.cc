@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <map>
 
 #include "harness/driver/settings.h"
 
@@ -25,7 +26,63 @@ std::string sees_text(const Change& change) {
                        std::ceil(change.sees_loss * 100 - 1e-6));
 }
 
+// The regression that a Perf-Accept line must allow.
+struct NeededAcceptance {
+    std::string id;
+    double share = 0;
+    bool is_rise = false;
+    bool is_removal = false;
+};
+
+std::vector<NeededAcceptance> needed_acceptances(const GateResult& result) {
+    std::vector<NeededAcceptance> needed;
+    // `ratio` is head by base, where more is better.  A new line adds to accumulated lines.
+    const auto add = [&](const std::string& id, double ratio, bool is_rise,
+                         const std::optional<Accepted>& accepted) {
+        const double earlier = accepted && !accepted->steps.empty() ? accepted->share : 0;
+        needed.push_back(
+            {id, is_rise ? 1 / ratio / (1 + earlier) - 1 : 1 - ratio / (1 - earlier), is_rise});
+    };
+    for (const GatedRow& row : result.rows) {
+        if (row.vanished) {
+            needed.push_back({.id = row.id, .is_removal = true});
+        } else if (row.left_out.empty() && row.outcome.verdict == GateVerdict::kRegressed) {
+            add(row.id, 1 + row.outcome.change.low, limits_rise(row.unit), row.accepted);
+        }
+    }
+    for (const CountedProgram& program : result.programs) {
+        for (const CountedCost& cost : program.costs) {
+            if (cost.regressed()) add(cost.id, 1 / (1 + cost.change.rise), true, cost.accepted);
+        }
+    }
+    return needed;
+}
+
+std::string acceptance_text(const NeededAcceptance& needed) {
+    if (needed.is_removal) return needed.id + " removed";
+    // Rounding up would reach 100 %, which is not accepted.
+    if (!needed.is_rise && needed.share > 0.98)
+        return fmt::format("{} {:.8g}%", needed.id, 100 - 90 * (1 - needed.share));
+    return fmt::format("{} {:.0f}%", needed.id, std::ceil(needed.share * 100 - 1e-9) + 1);
+}
+
 }  // namespace
+
+std::vector<std::string> acceptances(const GateResult& result) {
+    std::vector<NeededAcceptance> needed = needed_acceptances(result);
+    std::map<std::string, std::size_t> places;
+    for (std::size_t i = 0; i < needed.size(); ++i) places[needed[i].id] = i;
+    if (result.anchor) {
+        for (const NeededAcceptance& each : needed_acceptances(*result.anchor)) {
+            const auto [place, is_new] = places.try_emplace(each.id, needed.size());
+            if (is_new) needed.push_back(each);
+            needed[place->second].share = std::max(needed[place->second].share, each.share);
+        }
+    }
+    std::vector<std::string> lines(needed.size());
+    std::ranges::transform(needed, lines.begin(), acceptance_text);
+    return lines;
+}
 
 GateTally tally(const GateResult& result) {
     GateTally tally;
@@ -36,6 +93,7 @@ GateTally tally(const GateResult& result) {
         }
         if (!row.left_out.empty()) {
             if (row.required) ++tally.left_out;
+            if (row.excluded) ++tally.excluded;
             continue;
         }
         ++tally.timed;
@@ -60,9 +118,10 @@ GateTally tally(const GateResult& result) {
     for (const CountedProgram& program : result.programs) {
         if (!program.left_out.empty() && program.required) ++tally.left_out;
         for (const CountedCost& cost : program.costs) {
-            ++(cost.regressed()  ? tally.regressed
-               : cost.improved() ? tally.improved
-                                 : tally.unchanged);
+            ++(cost.excluded      ? tally.excluded
+               : cost.regressed() ? tally.regressed
+               : cost.improved()  ? tally.improved
+                                  : tally.unchanged);
         }
     }
     return tally;
@@ -156,6 +215,7 @@ Middles middles_of(const GatedRow& row) {
 }
 
 std::string verdict_of(const GatedRow& row) {
+    if (row.excluded) return row.left_out;
     if (!row.left_out.empty()) return "not measured: " + row.left_out;
     if (!row.failed.empty()) return "failed: " + row.failed;
     std::string text(verdict_name(row.outcome.verdict));
@@ -166,6 +226,7 @@ std::string verdict_of(const GatedRow& row) {
 }
 
 std::string verdict_of(const CountedCost& cost) {
+    if (cost.excluded) return "excluded";
     const char* text = cost.regressed()  ? "regressed"
                        : cost.improved() ? "improved"
                                          : "no regression";

@@ -20,12 +20,17 @@ struct GateTally {
     int suspected = 0;  // Inconclusive rows whose pairs point to a regression.
     int missed_limits = 0;
     int inconclusive_limits = 0;
+    int excluded = 0;
 };
 GateTally tally(const GateResult& result);
 
 // Returns a warning if the budget is too short to confirm a regression, or "".  `pair_ns` has the
 // duration of one pair for each row or command.
 std::string budget_warning(const std::vector<std::uint64_t>& pair_ns, const SessionRules& rules);
+
+// Returns "ROW PERCENT" or "ROW removed" for each Perf-Accept line that the head needs to pass
+// against both the base and the anchor.
+std::vector<std::string> acceptances(const GateResult& result);
 
 // "-12.3 %"; never "-0.0 %".
 std::string percent(double share);

@@ -14,6 +14,7 @@
 #include "harness/gate/command/benchmark_presence.h"
 #include "harness/gate/command/stored_results.h"
 #include "harness/gate/gate_words.h"
+#include "harness/gate/row_settings.h"
 #include "harness/gate/side_check.h"
 #include "harness/metrics/paced_clock.h"
 #include "harness/report/bundle.h"
@@ -295,13 +296,18 @@ private:
         row.is_tail = figure.is_tail;
         std::optional<Accepted> accepted = accepted_for(subject_, row.id);
         // The line that accepts a slower benchmark also covers its other times and rates.
-        if (!accepted && !figure.metric.empty() && !limits_rise(figure.unit) &&
+        if (!figure.metric.empty() && !limits_rise(figure.unit) &&
             figure.unit != FigureUnit::kInverseBytes &&
             commands_[index].format != OutputFormat::kJson) {
-            accepted = accepted_for(subject_, unique_id(prefix + figure.name));
+            accepted =
+                with_benchmark(accepted, accepted_for(subject_, unique_id(prefix + figure.name)));
         }
-        set_threshold(row, figure.is_tail ? options_.tail_bar : options_.rules.first.bar,
-                      std::move(accepted), result_.notes);
+        if (!figure.name.empty()) {
+            row.benchmarks = {printable(prefix + figure.name), printable(figure.name),
+                              printable(figure.title())};
+        }
+        apply_threshold(row, options_, std::move(accepted), result_.notes);
+        if (!figure.title().empty()) apply_exclusion(row, options_);
         // The removal of a benchmark includes its allocations.
         const Accepted* removal =
             figure.metric.empty() ? nullptr
@@ -389,7 +395,7 @@ private:
             GatedRow& row = result_.rows[i];
             const CommandHistory& history = histories_[sources_[i].command];
             row.has_interval = !is_constant(row);
-            if (!history.is_stored || sources_[i].title.empty()) continue;
+            if (!history.is_stored || sources_[i].title.empty() || row.excluded) continue;
             const BenchmarkFigure* base = figure_in(history.complete.base, sources_[i].title);
             const BenchmarkFigure* head = figure_in(history.complete.head, sources_[i].title);
             row.outcome.why = why_incomparable(base, head);
@@ -404,7 +410,7 @@ private:
     void judge_missing_results() {
         for (std::size_t i = 0; i < sources_.size(); ++i) {
             const RowSource& source = sources_[i];
-            if (source.title.empty()) continue;
+            if (source.title.empty() || result_.rows[i].excluded) continue;
             source.presence.judge(histories_[source.command].pairs, source.removal,
                                   result_.rows[i]);
         }
