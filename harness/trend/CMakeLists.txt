@@ -1,6 +1,6 @@
 walrus_room(harness_trend COLD
-  HEADERS trend.h trend_text.h
-  SOURCES read_trends.cc trend.cc trend_page.cc trend_text.cc
+  HEADERS gate_trend.h trend.h trend_text.h
+  SOURCES gate_trend.cc gate_trend_text.cc read_trends.cc trend.cc trend_page.cc trend_text.cc
   DEPS         walrus::base walrus::harness_report walrus::harness_stats
                nlohmann_json::nlohmann_json
   PRIVATE_DEPS fmt::fmt walrus::harness_driver walrus::harness_scenario

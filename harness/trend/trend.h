@@ -12,6 +12,7 @@
 #include "harness/report/result.h"
 #include "harness/report/summary.h"
 #include "harness/stats/change_points.h"
+#include "harness/trend/gate_trend.h"
 
 namespace walrus::harness {
 
@@ -55,6 +56,7 @@ struct Trends {
     std::vector<TrendRun> runs;         // The oldest first.
     std::vector<TrendRow> rows;         // By class, then in the order of their scenarios.
     std::vector<std::string> left_out;  // "PLACE: why", for bundles and for lines of them.
+    GateTrends gate = {};
 };
 
 // Collects runs one by one and keeps only what is drawn of them, so their number does not matter.
@@ -78,9 +80,18 @@ private:
     std::vector<std::string> left_out_;
 };
 
-// Every bundle in or below the directories.  kNotFound: there is no such directory, or none has a
-// bundle; what cannot be read is left out by name.
-Result<Trends> read_trends(const std::vector<std::string>& directories);
+// The branch in whose order gate results are shown.
+struct TrendBranch {
+    std::string repository = ".";
+    // If it is empty, HEAD is used if it has results, and otherwise the results give the order.
+    std::string revision = {};
+};
+
+// Reads every bundle and gate result in or below the directories.  Fails with kNotFound if a
+// directory or the branch does not exist, or if there is no result.  What cannot be read is left
+// out by name.
+Result<Trends> read_trends(const std::vector<std::string>& directories,
+                           const TrendBranch& branch = {});
 
 // What the last change of a line says: "-12 % at 0123456789ab, 2026-01-02; rocksdb-wal changed
 // there as well", "" without one.

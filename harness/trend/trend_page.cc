@@ -7,6 +7,7 @@
 #include "harness/report/chart_common.h"
 #include "harness/report/page_parts.h"
 #include "harness/report/svg.h"
+#include "harness/trend/gate_trend_text.h"
 #include "harness/trend/trend_text.h"
 
 namespace walrus::harness {
@@ -157,7 +158,8 @@ std::string section(const Trends& trends, const std::vector<const TrendRow*>& ro
 }
 
 std::string head(const Trends& trends) {
-    std::size_t lines = 0, changes = 0;
+    std::size_t lines = trends.gate.rows.size(), changes = 0;
+    for (const GateTrendRow& row : trends.gate.rows) changes += row.chain.changes.size();
     for (const TrendRow& row : trends.rows) {
         for (const TrendLine& line : row.lines) {
             ++lines;
@@ -173,11 +175,11 @@ std::string head(const Trends& trends) {
                             escape_xml(trends.runs.back().started_at));
     }
     text += "<ul class=\"facts\">\n";
-    text += fact_tile(format_count(trends.runs.size()), "runs");
+    text += fact_tile(format_count(trends.runs.size() + trends.gate.results), "runs");
     text += fact_tile(format_count(lines), "rows and systems");
     text += fact_tile(format_count(changes), "changes");
     text += "</ul>\n";
-    if (trends.rows.empty()) text += notice("There are no results to chart.", true);
+    if (lines == 0) text += notice("There are no results to chart.", true);
     return text + "</header>\n";
 }
 
@@ -190,13 +192,14 @@ std::string foot(const Trends& trends) {
         text = fmt::format("<details><summary>Left out: {}</summary>{}</details>\n", rows.size(),
                            html_table("", {}, rows));
     }
+    if (trends.rows.empty()) return text;
     return text + fmt::format("<footer>\n<p>{}</p>\n</footer>\n", kMethod);
 }
 
 }  // namespace
 
 std::string render_trends_page(const Trends& trends) {
-    std::string text = head(trends);
+    std::string text = head(trends) + gate_trends_section(trends.gate);
     std::vector<const TrendRow*> rows;
     for (const TrendRow& row : trends.rows) {
         if (!rows.empty() && rows.front()->durability != row.durability) {

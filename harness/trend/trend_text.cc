@@ -6,6 +6,7 @@
 
 #include "harness/report/summary.h"
 #include "harness/report/tables.h"
+#include "harness/trend/gate_trend_text.h"
 
 namespace walrus::harness {
 namespace {
@@ -38,6 +39,8 @@ const char* unit_of(const TrendRow& row) {
 }  // namespace
 
 std::string render_trends(const Trends& trends) {
+    const std::string gate = render_gate_trends(trends.gate);
+    if (trends.rows.empty() && !gate.empty()) return gate;
     std::vector<std::vector<std::string>> cells = {
         {"row", "class", "system", "runs", "latest", "at", "last change"}};
     for (const TrendRow& row : trends.rows) {
@@ -49,7 +52,7 @@ std::string render_trends(const Trends& trends) {
                              last_change_text(trends, row, line)});
         }
     }
-    return align_columns(cells, kLeftColumns);
+    return gate + (gate.empty() ? "" : "\n") + align_columns(cells, kLeftColumns);
 }
 
 nlohmann::json trends_json(const Trends& trends) {
@@ -71,8 +74,11 @@ nlohmann::json trends_json(const Trends& trends) {
                         {"more_is_better", row.more_is_better()},
                         {"lines", lines}});
     }
-    return {
-        {"schema", kTrendsSchema}, {"runs", runs}, {"rows", rows}, {"left_out", trends.left_out}};
+    return {{"schema", kTrendsSchema},
+            {"runs", runs},
+            {"rows", rows},
+            {"gate", gate_trends_json(trends.gate)},
+            {"left_out", trends.left_out}};
 }
 
 }  // namespace walrus::harness
