@@ -5,6 +5,10 @@
 # options and the exit codes are those of `walrus-harness gate`.  Build walrus-harness first:
 #   cmake --preset gate && cmake --build --preset gate --target walrus-harness
 # The programs that measure the disk are left out, because scenarios/gate.toml covers the engine.
+#
+# For commits, it also compares with the anchor, and adds the result to build/gate-cache/history.
+#   gate_benchmarks.sh main HEAD --bar '*raft*=10%'   set the threshold of some benchmarks
+#   gate_benchmarks.sh HEAD~64 HEAD --bisect          find the commit that caused a regression
 set -euo pipefail
 root=$(dirname "${BASH_SOURCE[0]}")/..
 

@@ -1,5 +1,6 @@
 # Is this pull request slower?  Runs without secrets, so forks have it too; perf-comment.yml posts
 # what it finds.  Options of the repository: the variable GATE_OPTIONS, e.g. --budget 30m.
+# The gate also compares with the anchor, the newest commit with a Perf-Anchor line.
 name: perf
 on: pull_request
 permissions:
@@ -11,13 +12,13 @@ jobs:
   gate:
     runs-on: ubuntu-latest  # A runner of your own gives fewer inconclusive rows.
     container: debian:12
-    timeout-minutes: 90  # Both builds from nothing, and 20 minutes of measuring.
+    timeout-minutes: 150  # Three builds from nothing, and two comparisons of 20 minutes.
     steps:
       - name: Git, for the checkout
         run: apt-get update && apt-get install -y git
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0  # The merge; its first parent is what is there.
+          fetch-depth: 0  # The base is the merge's first parent, and the anchor is older.
       - name: Install what building needs
         run: |
           git config --global --add safe.directory "$PWD"
