@@ -1,12 +1,14 @@
 # Is this merge request slower?  The report shows every row as a test; the variable GATE_OPTIONS of
-# the project adds options, e.g. --budget 30m.
+# the project adds options, e.g. --budget 30m.  On the default branch, the cache collects the
+# results, and perf/history.html draws them.
 perf:
   image: debian:12
   rules:
     - if: $CI_PIPELINE_SOURCE == "merge_request_event"
+    - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
   variables:
     GIT_DEPTH: "0"
-  timeout: 90m
+  timeout: 150m
   before_script:
     - apt-get update && apt-get install -y git
     - scripts/setup.sh --without-checks --without-rust
@@ -14,11 +16,14 @@ perf:
     - cmake --build --preset harness --target walrus-harness
   script:
     - build/harness/harness/walrus-harness gate $GATE_OPTIONS --out perf
-      "$CI_MERGE_REQUEST_DIFF_BASE_SHA" HEAD
+      "${CI_MERGE_REQUEST_DIFF_BASE_SHA:-HEAD^1}" HEAD
+  after_script:
+    - build/harness/harness/walrus-harness history --out perf/history.html build/gate-cache/history
   allow_failure:
     exit_codes: 11  # Inconclusive: a regression was neither confirmed nor ruled out.
   cache:
     key: gate
+    when: always  # The history must keep a regression, too.
     paths: [build/gate-cache]
   artifacts:
     when: always
