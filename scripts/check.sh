@@ -243,7 +243,7 @@ run_tests() {
 # The steps slow, long-sim, java and object-store run these tests.  gate and sim run all others.
 slow_tests='^((compare|harness|bench|remedies)\.|Servers/|e2e\.(released|full_disks)_test$)'
 searches='^Search/'
-java_tests='^(compare\.java_client$|Servers/.*/kafka)'
+java_tests='^(compare\.java_client$|harness\.hosts\.Kafka$|Servers/.*/kafka)'
 minio_tests='^(e2e\.(checkpoints|tiering|restore)_test|compare\.object_store_steps)$'
 # The step sanitized leaves these end-to-end tests to dev-scripts.
 slow_when_sanitized="^e2e\.(cli_.*|migrate_test|released_test)$|$minio_tests"

@@ -138,6 +138,8 @@ if $with_checks; then
         python3-pytest-benchmark
         xz-utils             # the archives of walrus/tests/released
         openssl              # certificates for walrus/tests/e2e/cluster_tls_test.py
+        openssh-client       # harness/hosts/hosts_test.py; fetch_sshd adds the server
+        libwrap0             # that server links it
         # Clients that the server's tests use.
         curl                 # the commands of the manual use it
         kcat
@@ -313,6 +315,18 @@ fetch_other_servers() {
     done
 }
 
+# Unpacks the SSH server into build/tools/openssh.  Installing its package would enable a service.
+fetch_sshd() {
+    [[ -x build/tools/openssh/usr/sbin/sshd ]] && return
+    echo "setup.sh: fetching sshd"
+    mkdir -p build/tools && apt update || return
+    (
+        cd build/tools && apt-get -qq download openssh-server &&
+            dpkg-deb --extract openssh-server_*.deb openssh &&
+            rm openssh-server_*.deb
+    )
+}
+
 # Builds a current nats-server into build/tools.  Debian 12 has NATS 2.9, which cannot sync before
 # it acknowledges.
 build_current_nats() {
@@ -373,6 +387,10 @@ Central."
 fi
 if $with_checks && ! fetch_other_servers; then
     echo "setup.sh: WARNING: nats-server or beanstalkd is missing, so its tests are skipped.
+Everything else is complete." >&2
+fi
+if $with_checks && ! fetch_sshd; then
+    echo "setup.sh: WARNING: sshd is missing, so the tests of --hosts are skipped.
 Everything else is complete." >&2
 fi
 if $with_checks && ! fetch_promtool; then

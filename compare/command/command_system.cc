@@ -96,7 +96,7 @@ public:
              fmt::format("{} node(s), {}, through {}", count(),
                          durability.empty() ? "default durability settings" : durability, client)}};
         if (options_.is_queue) config["destructive_reads"] = "true";
-        if (options_.addresses.empty() || !options_.pids.empty()) {
+        if (!processes().empty()) {
             config[options_.is_library ? "library" : "start"] = options_.start_commands.front();
         } else {
             config[harness::kExternalCluster] = fmt::format("{}", fmt::join(plan_.addresses, ","));

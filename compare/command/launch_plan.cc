@@ -111,6 +111,7 @@ private:
         WALRUS_RETURN_IF_ERROR(assign(options_.is_library ? "library" : "start",
                                       command(options_.start_commands[index], scope),
                                       node.arguments));
+        if (node.place.remote) node.programs = driver_files_in(node.arguments);
         for (const auto& [name, content] : options_.config_files) {
             WALRUS_RETURN_IF_ERROR(
                 assign("config." + name, text(content, scope), node.config_files[name]));
@@ -125,6 +126,15 @@ private:
             assign("ready.port", port(index, options_.ready_port, false), node.ready_port));
         if (options_.ready_command.empty()) return {};
         return assign("ready.command", command(options_.ready_command, scope), node.ready_command);
+    }
+
+    // Returns the arguments that are paths below {driver_dir}.
+    Arguments driver_files_in(Arguments arguments) const {
+        std::erase_if(arguments, [&](const std::string& word) {
+            return options_.driver_directory.empty() || word.starts_with(request_.directory) ||
+                   !word.starts_with(options_.driver_directory + "/");
+        });
+        return arguments;
     }
 
     // Expands a command.  The word {durability} becomes any number of arguments.

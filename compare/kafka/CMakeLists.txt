@@ -34,7 +34,7 @@ walrus_room(compare_kafka
   DEPS         walrus::base walrus::harness_driver walrus::harness_launch
   PRIVATE_DEPS fmt::fmt nlohmann_json::nlohmann_json walrus::harness_metrics
                walrus::client OpenSSL::Crypto OpenSSL::SSL walrus::http PkgConfig::rdkafka
-               walrus::net walrus::protocol walrus::records
+               walrus::net walrus::protocol walrus::records walrus::harness_hosts
   LABEL        system
   TESTS        kafka_broker_test.cc kafka_driver_test.cc
                request_steps_test.cc properties/client_properties_test.cc

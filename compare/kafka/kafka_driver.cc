@@ -138,7 +138,9 @@ public:
         config["librdkafka"] = rd_kafka_version_str();
         if (options.security.is_on()) config["security"] = options.security.name();
         config["started_by"] = is_external() ? "the user" : "the harness";
-        if (is_external()) config[harness::kExternalCluster] = parts_.options.address;
+        // This machine's flush counts and CPU time say nothing about brokers on other hosts either.
+        if (is_external() || processes().empty())
+            config[harness::kExternalCluster] = parts_.options.address;
         // An external broker can compress records itself, whatever the producer does.
         if (is_external() || producer.at("compression.type") != "none")
             config[harness::kMayCompress] = "true";

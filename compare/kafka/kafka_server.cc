@@ -12,6 +12,9 @@
 
 #include "compare/kafka/connection_check.h"
 #include "harness/driver/file_descriptor.h"
+#include "harness/driver/private_directory.h"
+#include "harness/driver/secrets.h"
+#include "harness/hosts/remote_host.h"
 #include "walrus/base/random.h"
 #include "walrus/base/text.h"
 #include "walrus/client/host_token.h"
@@ -26,6 +29,7 @@ std::string rack_name(const KafkaOptions& options, const ServerSpec& spec) {
 namespace fs = std::filesystem;
 
 constexpr std::uint64_t kListenPollNs = 500'000;
+constexpr std::uint64_t kRemoteListenPollNs = 20'000'000;
 constexpr std::string_view kMainJar = "kafka_2.13-";
 
 Status format_kafka(const ServerKind& kind, const ServerSpec& spec) {
@@ -41,10 +45,15 @@ Status format_kafka(const ServerKind& kind, const ServerSpec& spec) {
     }
     auto with_users = kind.options.security.kafka_format_arguments(std::move(arguments));
     if (!with_users) return std::move(with_users).error();
-    const auto formatted = harness::run_to_end(
-        {.arguments = java_command(kind.parts, kind.options, std::move(*with_users)),
-         .directory = spec.directory},
-        kind.options.start_timeout_ms);
+    const auto command = java_command(kind.parts, kind.options, std::move(*with_users));
+    const std::uint64_t timeout_ms = kind.options.start_timeout_ms;
+    const auto formatted =
+        spec.place.remote
+            ? spec.place.remote->run_to_end({.arguments = command,
+                                             .directory = spec.directory,
+                                             .programs = {kind.options.libs}},
+                                            timeout_ms)
+            : harness::run_to_end({.arguments = command, .directory = spec.directory}, timeout_ms);
     if (formatted) return {};
     const bool is_late = formatted.error().code == Errc::kTimeout;
     return Error{formatted.error().code,
@@ -60,10 +69,7 @@ Result<std::vector<std::string>> kafka_command(const ServerKind& kind, const Ser
         properties, kafka_server_properties(spec) + rack + kafka_server_overrides(kind.options)));
     WALRUS_RETURN_IF_ERROR(
         harness::write_whole_file(spec.directory + "/log4j2.properties", kafka_log4j_properties()));
-    std::error_code error;
-    if (!fs::exists(spec.data + "/meta.properties", error)) {
-        WALRUS_RETURN_IF_ERROR(format_kafka(kind, spec));
-    }
+    if (!has_broker_data(Brand::kKafka, spec)) WALRUS_RETURN_IF_ERROR(format_kafka(kind, spec));
     const KafkaOptions& options = kind.options;
     // The options of Kafka's own start script, but for the heap.  Compiler threads must not end,
     // because their CPU time shows whether the broker is warm.
@@ -94,10 +100,27 @@ bool has_cluster_secret_setting(const KafkaOptions& options) {
     return !help || help->find("--cluster-secret-file") != std::string::npos;
 }
 
+// Returns the file with the admin token of brokers on other hosts.  The harness cannot read the
+// token that such a broker would write into its data directory.
+fs::path remote_admin_token_file(const ServerSpec& spec) {
+    return fs::path(spec.place.remote->local_directory()) / harness::kCredentialsDirectory /
+           "remote-admin-token";
+}
+
+Status create_remote_admin_token(const ServerSpec& spec) {
+    const fs::path file = remote_admin_token_file(spec);
+    if (std::error_code error; fs::exists(file, error)) return {};
+    WALRUS_RETURN_IF_ERROR(harness::make_private_directory(file.parent_path()));
+    SystemRandom random;
+    return harness::write_whole_file(file,
+                                     fmt::format("{:016x}{:016x}\n", random.next(), random.next()));
+}
+
 // Returns the flags for the settings security and broker.*, without their dashes.
 harness::Settings configured_flags(const KafkaOptions& options, const ServerSpec& spec) {
     harness::Settings flags = options.security.walrusd_flags(!spec.members.empty());
     for (const auto& [name, value] : options.broker_overrides) flags[as_flag_name(name)] = value;
+    if (spec.place.remote) flags.try_emplace("admin-token-file", remote_admin_token_file(spec));
     return flags;
 }
 
@@ -153,9 +176,11 @@ Result<harness::NodeLaunch> prepare_broker(const ServerKind& kind, const ServerS
         .address = spec.address(),
         .crash_patterns = {"Assertion", "assertion failed", "AddressSanitizer", "runtime error:",
                            "ThreadSanitizer", "terminate called", "OutOfMemoryError", "FATAL"},
-        .ready_poll_ns = kListenPollNs};
+        .ready_poll_ns = spec.place.remote ? kRemoteListenPollNs : kListenPollNs};
     if (kind.brand == Brand::kWalrusd) {
+        if (spec.place.remote) WALRUS_RETURN_IF_ERROR(create_remote_admin_token(spec));
         launch.arguments = walrusd_command(kind.options, spec);
+        launch.programs = {kind.options.binary};
         // walrusd prints its port when it is ready.
         launch.is_ready = [](const std::string& log) { return walrusd_kafka_port(log) != 0; };
         return launch;
@@ -163,8 +188,18 @@ Result<harness::NodeLaunch> prepare_broker(const ServerKind& kind, const ServerS
     auto arguments = kafka_command(kind, spec);
     if (!arguments) return std::move(arguments).error();
     launch.arguments = std::move(*arguments);
+    launch.programs = {kind.options.libs};
     launch.ready_port = spec.ports.clients;
     return launch;
+}
+
+bool has_broker_data(Brand brand, const ServerSpec& spec) {
+    const std::string path = brand == Brand::kKafka
+                                 ? spec.data + "/meta.properties"
+                                 : fmt::format("{}/node_{}/cluster", spec.data, spec.id);
+    if (spec.place.remote) return spec.place.remote->has_files(path);
+    std::error_code error;
+    return fs::exists(path, error) && (brand == Brand::kKafka || !fs::is_empty(path, error));
 }
 
 std::vector<std::string> walrusd_command(const KafkaOptions& options, const ServerSpec& spec) {

@@ -20,6 +20,8 @@ Result<KafkaOptions> installed_broker_options(Brand brand, const KafkaParts& par
 // Formats the broker's storage if that is new, and returns how to start the broker as a node.
 Result<harness::NodeLaunch> prepare_broker(const ServerKind& kind, const ServerSpec& spec,
                                            std::uint32_t node);
+// Returns true if Kafka's storage is formatted, or if walrusd has the files of a cluster member.
+bool has_broker_data(Brand brand, const ServerSpec& spec);
 // Where a server with this directory keeps its data, when nobody says otherwise.
 std::string server_data_directory(Brand brand, const std::string& directory);
 

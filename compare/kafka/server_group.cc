@@ -179,11 +179,7 @@ Status ServerGroup::check_security() const {
 }
 
 bool ServerGroup::has_data(std::uint32_t node) const {
-    const ServerSpec& spec = servers_[node];
-    std::error_code error;
-    if (kind_.brand == Brand::kKafka) return fs::exists(spec.data + "/meta.properties", error);
-    const std::string member = fmt::format("{}/node_{}/cluster", spec.data, spec.id);
-    return fs::exists(member, error) && !fs::is_empty(member, error);
+    return has_broker_data(kind_.brand, servers_[node]);
 }
 
 bool ServerGroup::runs(std::uint32_t node) const {
@@ -269,6 +265,8 @@ Result<harness::CopyComparison> ServerGroup::compare_copies() {
     if (kind_.brand == Brand::kKafka || count() == 1 || !fs::exists(program, error)) {
         return Error{Errc::kUnsupported, "replicas can be compared only for a walrusd cluster"};
     }
+    if (servers_.front().place.remote)
+        return Error{Errc::kUnsupported, "replicas on other hosts cannot be compared"};
     std::vector<std::string> command = {program};
     for (std::uint32_t i = 0; i < count(); ++i) {
         // Who would not start again may be damaged, and has said so: neither compared nor stopped.

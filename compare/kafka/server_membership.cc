@@ -8,6 +8,7 @@
 #include "compare/kafka/wait_until.h"
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/process_tree.h"
+#include "harness/hosts/remote_host.h"
 
 namespace walrus::compare {
 namespace {
@@ -17,6 +18,11 @@ namespace fs = std::filesystem;
 // Every copy has to be elsewhere first, and the others may have to find a controller.
 constexpr std::uint64_t kRemoveNs = 60'000'000'000;
 constexpr std::uint64_t kEndNs = 20'000'000'000;
+
+bool is_paused(const harness::NodeFacts& node) {
+    if (node.remote) return node.remote->thread_states().value_or("").starts_with('T');
+    return harness::process_state(node.pid) == 'T';
+}
 
 }  // namespace
 
@@ -51,7 +57,7 @@ bool ServerGroup::is_leaving(std::uint32_t node) const {
     bool is_unfinished = false;
     for (std::uint32_t i = 0; i < count(); ++i) {
         const std::uint32_t asked = (node + 1 + i) % count();
-        if (!runs(asked) || harness::process_state(nodes_.facts(asked).pid) == 'T') continue;
+        if (!runs(asked) || is_paused(nodes_.facts(asked))) continue;
         const auto state = ask_broker_state(admin_of(asked), id);
         if (state ? *state == "removed" : state.error().code == Errc::kNotFound) return false;
         // A leaving broker that is killed is reported as down instead of draining.
@@ -71,6 +77,7 @@ bool ServerGroup::is_leaving(std::uint32_t node) const {
 Result<std::string> ServerGroup::join(std::uint32_t node) {
     nodes_.kill(node);
     ServerSpec& spec = servers_[node];
+    if (spec.place.remote) WALRUS_RETURN_IF_ERROR(spec.place.remote->empty_directory(spec.data));
     std::error_code error;
     for (const std::string& data : spec.data_directories()) {
         for (const auto& entry : fs::directory_iterator(data, error)) {

@@ -122,6 +122,11 @@ void add_kafka_workload_options(CLI::App& run, RunArguments& arguments) {
                    "Divide the rate, backlog, topics and clients of Kafka workloads by this factor")
         ->check(CLI::Range(1, 100'000'000));
     add_worker_options(run, arguments);
+    run.add_option("--hosts", arguments.hosts_file,
+                   "Hosts file (TOML) with the machines that run the nodes and workers, reached "
+                   "through ssh (default: this machine)")
+        ->check(CLI::ExistingFile)
+        ->excludes("--workers");
 }
 
 void add_override_option(CLI::App& command, RunArguments& arguments) {

@@ -17,6 +17,7 @@
 
 #include "harness/cli/bundle_claim.h"
 #include "harness/cli/explore_command.h"
+#include "harness/cli/hosts_option.h"
 #include "harness/cli/progress.h"
 #include "harness/cli/prover.h"
 #include "harness/cli/scenario_selection.h"
@@ -53,6 +54,7 @@ Result<Scenario> load(const RunArguments& arguments, const std::string& path,
     if (arguments.quick) make_quick(*scenario);
     if (arguments.repetitions) scenario->repetitions = *arguments.repetitions;
     WALRUS_RETURN_IF_ERROR(check_against(*scenario, registry));
+    WALRUS_RETURN_IF_ERROR(check_hosts_option(arguments.hosts_file, *scenario));
     return scenario;
 }
 
@@ -150,6 +152,7 @@ Result<RunOptions> options_of(const RunArguments& arguments, const std::string& 
     options.bundle_directory = bundle_directory(arguments, name, seed, claim);
     options.data_directory = arguments.data;
     options.command_line = arguments.command_line;
+    options.hosts_file = arguments.hosts_file;
     options.quick = arguments.quick;
     options.keep_data = arguments.keep_data;
     options.gate.enabled = !arguments.no_gate;
@@ -202,9 +205,13 @@ ExitCode run_one(const RunArguments& arguments, const Scenario& scenario, const 
     }
     if (prover != nullptr) options->make_testbed = prover->testbed_factory();
     const std::string& data = options->data_directory;
-    const Status fits =
-        check_capacity(scenario, machine_capacity(data.empty() ? options->bundle_directory : data,
-                                                  arguments.workers.size()));
+    HostWorkers host_workers;
+    Status fits = host_workers.start(*options);
+    if (fits) {
+        fits = check_capacity(scenario,
+                              machine_capacity(data.empty() ? options->bundle_directory : data,
+                                               options->workers.addresses.size()));
+    }
     if (!fits) {
         complain(fits.error());
         return ExitCode::kSetupFailed;
@@ -219,6 +226,8 @@ ExitCode run_one(const RunArguments& arguments, const Scenario& scenario, const 
         complain(result.error());
         return ExitCode::kSetupFailed;
     }
+    if (const Status ended = host_workers.finish(options->bundle_directory); !ended)
+        complain(ended.error());
     const std::vector<Line> lines = summarise(*result);
     if (terminal.output == Output::kJson) {
         fmt::print("{}\n", nlohmann::json(*result).dump(1));
@@ -294,6 +303,7 @@ Result<Task> load_task(const RunArguments& arguments, const std::string& path, D
     auto proof = load_resilience(path, overrides);
     if (!proof) return std::move(proof).error();
     WALRUS_RETURN_IF_ERROR(check_secrets_supplied(*proof));
+    WALRUS_RETURN_IF_ERROR(check_hosts_option(arguments.hosts_file, proof->scenario));
     if (arguments.seed) proof->scenario.seed = *arguments.seed;
     if (const Status runnable = check_against(proof->scenario, registry); !runnable) {
         // A scenario with faults is meant for `run`, because `explore` draws its own.

@@ -48,6 +48,7 @@ struct RunArguments {
     std::uint64_t scale_down = 1;
     std::vector<std::string> workers;
     std::string token_file;
+    std::string hosts_file = {};
     std::vector<std::string> scenario_patterns = {};  // Shell patterns.  Empty selects all.
     std::string shard = {};                           // "K/N", or "" for all scenarios.
     std::vector<std::string> rows;                    // Shell patterns.  Without any, all rows run.

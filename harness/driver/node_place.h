@@ -5,12 +5,15 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <vector>
 
 #include "walrus/base/result.h"
 
 namespace walrus::harness {
+
+class RemoteHost;  // harness/hosts/remote_host.h
 
 // A network namespace, a disk; what is left as it is, the system decides.
 struct NodePlace {
@@ -31,6 +34,8 @@ struct NodePlace {
     // The directories in `data` that are separate disks.  It is empty if the node has one disk.
     std::vector<std::string> disks = {};
     std::string hostname = {};  // The DNS name of `host`, if it has one.
+    // The machine that runs the node.  It is null for the machine of the harness.
+    std::shared_ptr<RemoteHost> remote = {};
 
     // Returns the name or address that the node must advertise to its peers.
     const std::string& advertised_host() const { return hostname.empty() ? host : hostname; }

@@ -30,6 +30,8 @@ enum class Role {
 std::string_view role_name(Role role);
 inline constexpr Role kRoles[] = {Role::kLeader, Role::kFollower, Role::kController, Role::kAll};
 
+class RemoteProcess;  // harness/hosts/remote_process.h
+
 struct NodeFacts {
     std::string name;     // "n1".
     pid_t pid = 0;        // 0: it was never started.
@@ -42,6 +44,10 @@ struct NodeFacts {
     // Once this file exists, the node starts with its content as the kernel's boot id.  The path is
     // empty if the node's boot id cannot be changed.
     std::string boot_id_file = {};
+    // The node's process if it runs on another machine.  `pid` is then the local end of its
+    // session, which exits after the node, and must get no signal.  The files of `data` are on that
+    // machine.
+    std::shared_ptr<RemoteProcess> remote = {};
 };
 
 // What a comparison of the nodes' data found.

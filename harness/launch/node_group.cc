@@ -15,6 +15,7 @@
 
 #include "harness/driver/process_tree.h"
 #include "harness/driver/settings.h"
+#include "harness/hosts/remote_host.h"
 #include "harness/metrics/paced_clock.h"
 
 namespace walrus::harness {
@@ -68,6 +69,11 @@ std::string quoted_log(const std::string& log) {
 
 }  // namespace
 
+std::optional<ProcessExit> NodeGroup::Node::wait(std::uint64_t timeout_ms) const {
+    if (remote != nullptr) return remote->wait(timeout_ms);
+    return process == nullptr ? std::nullopt : process->wait(timeout_ms);
+}
+
 Status NodeGroup::start(std::uint32_t node, NodeLaunch launch) {
     if (node == count()) {
         const std::lock_guard lock(mutex_);
@@ -92,6 +98,7 @@ Status NodeGroup::restart(std::uint32_t node) {
     if (!log) return log.error();
     std::error_code error;
     state.log_start = std::filesystem::file_size(log_path_of(launch), error);
+    if (launch.place.remote) return start_remote(state, log->get());
     std::vector<std::string> arguments = launch.place.command_prefix;
     if (!launch.environment.empty()) arguments.emplace_back("/usr/bin/env");
     arguments.insert(arguments.end(), launch.environment.begin(), launch.environment.end());
@@ -115,9 +122,24 @@ Status NodeGroup::restart(std::uint32_t node) {
     return {};
 }
 
+Status NodeGroup::start_remote(Node& state, int log) {
+    const NodeLaunch& launch = state.launch;
+    auto process = launch.place.remote->start({.arguments = launch.arguments,
+                                               .environment = launch.environment,
+                                               .directory = launch.directory,
+                                               .data = launch.data,
+                                               .programs = launch.programs},
+                                              log);
+    if (!process) return std::move(process).error();
+    const std::lock_guard lock(mutex_);
+    state.remote = std::move(*process);
+    return {};
+}
+
 void NodeGroup::kill(std::uint32_t node) {
     const std::lock_guard node_lock(nodes_[node].mutex);
     if (nodes_[node].process != nullptr) nodes_[node].process->kill();
+    if (nodes_[node].remote != nullptr) nodes_[node].remote->kill();
 }
 
 void NodeGroup::clear() {
@@ -132,15 +154,17 @@ std::uint32_t NodeGroup::count() const {
 
 NodeFacts NodeGroup::facts(std::uint32_t node) const {
     const std::lock_guard lock(mutex_);
-    const auto& [launch, process, log_start, mutex] = nodes_[node];
+    const auto& [launch, process, remote, log_start, mutex] = nodes_[node];
+    const pid_t local_pid = process == nullptr ? 0 : process->pid();
     return {.name = launch.name,
-            .pid = process == nullptr ? 0 : process->pid(),
+            .pid = remote == nullptr ? local_pid : remote->session_pid(),
             .data = launch.data,
             .log = log_path_of(launch),
             .address = launch.address,
             .crash_patterns = launch.crash_patterns,
             .stop_signal = launch.stop_signal,
-            .boot_id_file = boot_id_path_of(launch)};
+            .boot_id_file = boot_id_path_of(launch),
+            .remote = remote};
 }
 
 std::string NodeGroup::addresses() const {
@@ -206,17 +230,19 @@ Status NodeGroup::await_conditions(std::uint32_t node, std::uint64_t timeout_ms)
 Status NodeGroup::check_alive(std::uint32_t node) {
     const std::lock_guard node_lock(nodes_[node].mutex);
     const Node& state = nodes_[node];
-    if (state.process == nullptr) {
+    if (!state.was_started()) {
         return Error{Errc::kClosed, fmt::format("node {} could not be started", state.launch.name)};
     }
-    const auto ended = state.process->wait(0);
+    const auto ended = state.wait(0);
     if (!ended) return {};
-    return Error{Errc::kClosed,
-                 fmt::format("node {} {}{}; {}", state.launch.name, ended->text(),
-                             ended->succeeded() ? ", but its start command must stay in the "
-                                                  "foreground"
-                                                : "",
-                             quoted_log(recent_log(node)))};
+    return Error{
+        Errc::kClosed,
+        fmt::format("node {}{} {}{}; {}", state.launch.name,
+                    state.remote ? " on " + state.remote->host().name() : "", ended->text(),
+                    ended->succeeded() ? ", but its start command must stay in the "
+                                         "foreground"
+                                       : "",
+                    quoted_log(recent_log(node)))};
 }
 
 Status NodeGroup::check_alive() {
@@ -229,8 +255,7 @@ Status NodeGroup::check_alive() {
 std::optional<int> NodeGroup::wait_status(std::uint32_t node) {
     const std::lock_guard node_lock(nodes_[node].mutex);
     constexpr std::uint64_t kReportTimeoutMs = 10'000;
-    const auto& process = nodes_[node].process;
-    const auto ended = process == nullptr ? std::nullopt : process->wait(kReportTimeoutMs);
+    const auto ended = nodes_[node].wait(kReportTimeoutMs);
     return ended ? std::optional(ended->wait_status) : std::nullopt;
 }
 
@@ -255,14 +280,18 @@ void NodeGroup::send_stop_signal(std::uint32_t node) {
     if (!check_alive(node)) return;
     const NodeLaunch& launch = nodes_[node].launch;
     if (launch.streams) return launch.streams->close_input();
-    ::kill(nodes_[node].process->pid(), launch.stop_signal);
+    if (const auto& remote = nodes_[node].remote) {
+        static_cast<void>(remote->signal(launch.stop_signal));  // await_stop() reports a failure.
+    } else {
+        ::kill(nodes_[node].process->pid(), launch.stop_signal);
+    }
 }
 
 Status NodeGroup::await_stop(std::uint32_t node, std::uint64_t timeout_ms) {
     const std::lock_guard node_lock(nodes_[node].mutex);
-    const auto& [launch, process, log_start, mutex] = nodes_[node];
-    if (process == nullptr || process->wait(timeout_ms)) return {};
-    process->kill();
+    const NodeLaunch& launch = nodes_[node].launch;
+    if (!nodes_[node].was_started() || nodes_[node].wait(timeout_ms)) return {};
+    kill(node);
     if (launch.streams) {
         return Error{Errc::kTimeout,
                      fmt::format("node {} still ran {} ms after the end of its standard input",

@@ -42,6 +42,8 @@ struct NodeLaunch {
     Settings config_files = {};                 // They are written by NodeGroup::start() only.
     std::vector<std::string> crash_patterns = {};
     int stop_signal = SIGTERM;
+    // The local files and directories in `arguments` that a node on another host needs there.
+    std::vector<std::string> programs = {};
 
     // The node is ready when all of the following conditions that are set hold.
     std::uint16_t ready_port = 0;
@@ -75,7 +77,7 @@ public:
     NodeFacts facts(std::uint32_t node) const;
     // Returns the addresses of all nodes, separated by commas.
     std::string addresses() const;
-    // Returns the processes of all nodes, including those that the nodes have started.
+    // Returns the processes of all nodes on this machine, including those that they have started.
     std::vector<pid_t> processes() const;
 
     // Fails with kClosed if the node exits, and with kTimeout if it is not ready in time.
@@ -94,12 +96,21 @@ public:
 private:
     struct Node {
         NodeLaunch launch = {};
+        // At most one of these two is set, depending on the node's place.
         std::unique_ptr<SupervisedProcess> process = {};
+        std::shared_ptr<RemoteProcess> remote = {};
         std::size_t log_start = 0;  // The size of the log when the process was started.
-        // Guards the other members.  Replacing `launch` or `process` also requires mutex_, so that
+        // Guards the other members.  Replacing `launch` or a process also requires mutex_, so that
         // facts() never waits for a process.
         mutable std::recursive_mutex mutex = {};
+
+        bool was_started() const { return process != nullptr || remote != nullptr; }
+        // Returns how the node ended, or nothing if it still runs or was never started.
+        std::optional<ProcessExit> wait(std::uint64_t timeout_ms) const;
     };
+
+    // Starts the node's process on its host, with its output going to `log`.
+    Status start_remote(Node& state, int log);
 
     // Returns what the node has logged since its last start.
     std::string recent_log(std::uint32_t node) const;

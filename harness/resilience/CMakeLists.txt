@@ -43,6 +43,7 @@ walrus_room(harness_resilience COLD
                nlohmann_json::nlohmann_json
   PRIVATE_DEPS fmt::fmt walrus::harness_clock walrus::harness_crash_points
                walrus::harness_fault walrus::harness_faultfs walrus::harness_streams
+               walrus::harness_hosts
   TESTS        group_member_test.cc judgement_test.cc matrix_test.cc prove_test.cc
                clients/writer_records_test.cc run_page_test.cc ageing/ageing_findings_test.cc
                steps/step_scheduler_test.cc

@@ -290,6 +290,7 @@ void FaultRunner::start_together(Repetition& step, Injection& injection) {
     if (!signals.empty()) {
         for (const ActiveFault& each : active) record(plan, each, "begun", std::string());
         for (ProcessSignal* signal : signals) signal->send();
+        for (ProcessSignal* signal : signals) signal->await_delivery();
         signalled_ns = parts_.clock.monotonic_ns();
         for (ActiveFault& each : active) each.fault->after_signals();
     }

@@ -16,7 +16,7 @@ void NodeHealth::check_exits(const std::set<std::uint32_t>& exempt) {
         const NodeFacts facts = nodes_->facts(node);
         if (damaged_.contains(node) || !has_exited(node) || !down_.insert(facts.name).second)
             continue;
-        history_.crash(fmt::format("{} (pid {}) exited unexpectedly", facts.name, facts.pid));
+        history_.crash(fmt::format("{} ({}) exited unexpectedly", facts.name, process_name(facts)));
         has_failure_ = true;
     }
 }

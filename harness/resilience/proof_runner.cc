@@ -64,6 +64,7 @@ public:
                     "walrus-harness: the disk limits apply to FUSE instead of a block device: {}\n",
                     *reason);
             }
+            warn_of_unchecked_syncs(system);
             if (on_progress) on_progress(system.name);
             ProofRun finished = run_system(system, task_.overrides);
             if (needs_plain_disk(system, finished)) {
@@ -105,6 +106,14 @@ private:
         return {};
     }
 
+    // Says before a run on other hosts that it cannot pass, so that the user need not wait for it.
+    void warn_of_unchecked_syncs(const SystemSpec& system) const {
+        if (options_.hosts_file.empty()) return;
+        const std::string why =
+            why_syncs_are_unproven(plan_final_crash_on_hosts(task_.scenario, system));
+        if (!why.empty()) fmt::print(stderr, "walrus-harness: {}: {}\n", system.name, why);
+    }
+
     // Returns true if the system failed with EOPNOTSUPP on a FUSE file system that the scenario did
     // not ask for.
     bool needs_plain_disk(const SystemSpec& system, const ProofRun& finished) const {
@@ -112,7 +121,8 @@ private:
         const auto is_unsupported = [](const std::string& text) {
             return text.find("peration not supported") != std::string::npos;
         };
-        return scenario.check.final_crash == FinalCrashKind::kAuto && !needs_fault_disk(scenario) &&
+        return options_.hosts_file.empty() && scenario.check.final_crash == FinalCrashKind::kAuto &&
+               !needs_fault_disk(scenario) &&
                plan_final_crash(scenario, system).kind == FinalCrashKind::kPowerLoss &&
                (is_unsupported(finished.error) ||
                 std::ranges::any_of(finished.history.notes, is_unsupported));
@@ -148,6 +158,7 @@ private:
         job.kind = JobKind::kProve;
         job.directory = *directory;
         job.system = system;
+        job.hosts_file = options_.hosts_file;
         job.row.durability = durability_of(task_.scenario, system);
         job.run_id = random_.next() >> (64 - kRunIdBits);
         // The child runs the fault commands beside its scenario, so it gets a path in that

@@ -1,6 +1,7 @@
 #include "harness/resilience/prove_job.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <filesystem>
@@ -8,11 +9,14 @@
 
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/settings.h"
+#include "harness/hosts/placement.h"
+#include "harness/hosts/remote_host.h"
 #include "harness/resilience/fault/data_fault.h"
 #include "harness/resilience/fault/fault.h"
 #include "harness/resilience/fault/gray_fault.h"
 #include "harness/resilience/fault/object_store_server.h"
 #include "harness/resilience/faultfs/fault_disk.h"
+#include "harness/resilience/network/host_network.h"
 #include "harness/resilience/network/network.h"
 #include "harness/resilience/prove.h"
 #include "harness/runner/child.h"
@@ -80,6 +84,7 @@ Status set_up_disks(const ResilienceScenario& scenario, const std::string& direc
 Result<FinalCrashPlan> set_up_final_crash(const Registry& registry,
                                           const ResilienceScenario& scenario, const Job& job,
                                           Parts& parts) {
+    if (!job.hosts_file.empty()) return plan_final_crash_on_hosts(scenario, job.system);
     const auto driver = registry.find(job.system.driver);
     FinalCrashPlan plan = plan_final_crash(scenario, job.system);
     if (!driver || (*driver)->describe().level != Level::kServer) return plan;
@@ -151,7 +156,15 @@ Status register_directories(FaultDisk& disk, const Nodes* nodes) {
     return {};
 }
 
-std::string network_text(const Network* network, const std::string& warning) {
+std::string network_text(const Network* network, const std::string& warning,
+                         const std::vector<NodePlace>& places) {
+    std::vector<std::string> hosts;
+    for (const NodePlace& place : places) {
+        if (!place.remote) continue;
+        hosts.push_back(
+            fmt::format("n{} on {} ({})", hosts.size() + 1, place.remote->name(), place.host));
+    }
+    if (!hosts.empty()) return fmt::format("{}", fmt::join(hosts, ", "));
     if (network == nullptr) return "";
     if (!warning.empty()) return warning;
     return std::string(network_name(network->kind()));
@@ -205,20 +218,40 @@ void adapt_settings(const Registry& registry, const ResilienceScenario& scenario
     sync_internal_topics(scenario.load, system);
 }
 
-}  // namespace
+// Returns the system's version.  A host runs its own copy of a driver file's installed program,
+// whereas the version command runs here.
+std::string tested_version(const Registry& registry, const Job& job) {
+    const bool may_differ = !job.hosts_file.empty() && job.system.driver == kCommandDriver;
+    return version_of(registry, job) + (may_differ ? " (on the harness's machine)" : "");
+}
 
-Status do_prove_job(const Registry& registry, Job job, std::shared_ptr<void>& held) {
-    const auto parts = std::make_shared<Parts>();
-    held = parts;
+// Starts the system, and then everything that needs its running nodes.
+Status start_system(const Registry& registry, const ResilienceScenario& scenario, const Job& job,
+                    Parts& parts) {
+    auto opened = open_system(registry, job);
+    if (!opened) return std::move(opened).error();
+    parts.system = std::move(*opened);
+    if (parts.disk)
+        WALRUS_RETURN_IF_ERROR(register_directories(*parts.disk, parts.system->nodes()));
+    if (job.hosts_file.empty() || scenario.network == NetworkKind::kNone) return {};
+    auto network = make_host_network(job.places);
+    if (!network) return std::move(network).error();
+    parts.network = std::move(*network);
+    return {};
+}
+
+// Sets up the run around `job.places`, and runs it.
+Status set_up_and_prove(const Registry& registry, Job& job, Parts* parts) {
     auto scenario = parse_resilience(job.proof.text, job.proof.path, job.proof.overrides);
     if (!scenario) return std::move(scenario).error();
     scenario->seed = job.proof.seed;
-    std::vector<NodePlace> places(nodes_of(job.system));
+    std::vector<NodePlace>& places = job.places;
     std::string warning;
     WALRUS_RETURN_IF_ERROR(set_up_disks(*scenario, job.directory, places, *parts));
     const auto final_crash = set_up_final_crash(registry, *scenario, job, *parts);
     if (!final_crash) return final_crash.error();
-    WALRUS_RETURN_IF_ERROR(set_up_network(*scenario, job.directory, places, *parts, warning));
+    if (job.hosts_file.empty())
+        WALRUS_RETURN_IF_ERROR(set_up_network(*scenario, job.directory, places, *parts, warning));
     if (scenario->has_object_store)
         WALRUS_RETURN_IF_ERROR(set_up_object_store(job.directory, places, *parts));
     job.row.durability = scenario->load.durability = durability_of(*scenario, job.system);
@@ -231,37 +264,46 @@ Status do_prove_job(const Registry& registry, Job job, std::shared_ptr<void>& he
         parts->clocks = std::move(*clocks);
     }
     if (parts->disk) register_processes(*parts->disk, places);
-    job.places = std::move(places);
-    auto opened = open_system(registry, job);
-    if (!opened) return std::move(opened).error();
-    parts->system = std::move(*opened);
-    if (parts->disk) {
-        WALRUS_RETURN_IF_ERROR(register_directories(*parts->disk, parts->system->nodes()));
-    }
+    WALRUS_RETURN_IF_ERROR(start_system(registry, *scenario, job, *parts));
     warm_up(registry, job, *parts->system, {});
-    const Status proved =
-        prove(*parts->system,
-              {.scenario = *scenario,
-               .system = job.system.name,
-               .version = version_of(registry, job),
-               .run_id = job.run_id,
-               .history = job.proof.history,
-               .logs = job.proof.logs,
-               .network = parts->network.get(),
-               .network_text = network_text(parts->network.get(), warning),
-               .disk = parts->disk.get(),
-               .clocks = parts->clocks.get(),
-               .directory = job.directory,
-               .has_synchronous_reads =
-                   job.system.driver == kCommandDriver && !has_kafka_client(job.system),
-               .disks = parts->disks.get(),
-               .dns = parts->dns.get(),
-               .destroys_quorum = destroys_quorum(*scenario, job.system),
-               .object_store = parts->object_store ? &parts->object_store->proxy() : nullptr,
-               .final_crash = *final_crash,
-               .step_threads = &parts->step_threads},
-              machine_clock());
-    Status intact = parts->check_intact();
+    return prove(*parts->system,
+                 {.scenario = *scenario,
+                  .system = job.system.name,
+                  .version = tested_version(registry, job),
+                  .run_id = job.run_id,
+                  .history = job.proof.history,
+                  .logs = job.proof.logs,
+                  .network = parts->network.get(),
+                  .network_text = network_text(parts->network.get(), warning, job.places),
+                  .disk = parts->disk.get(),
+                  .clocks = parts->clocks.get(),
+                  .directory = job.directory,
+                  .has_synchronous_reads =
+                      job.system.driver == kCommandDriver && !has_kafka_client(job.system),
+                  .disks = parts->disks.get(),
+                  .dns = parts->dns.get(),
+                  .destroys_quorum = destroys_quorum(*scenario, job.system),
+                  .object_store = parts->object_store ? &parts->object_store->proxy() : nullptr,
+                  .final_crash = *final_crash,
+                  .step_threads = &parts->step_threads},
+                 machine_clock());
+}
+
+}  // namespace
+
+Status do_prove_job(const Registry& registry, Job job, std::shared_ptr<void>& held) {
+    const auto parts = std::make_shared<Parts>();
+    held = parts;
+    job.places.resize(nodes_of(job.system));
+    if (!job.hosts_file.empty()) {
+        auto places = place_on_hosts(job.hosts_file, nodes_of(job.system), job.directory);
+        if (!places) return std::move(places).error();
+        job.places = std::move(*places);
+    }
+    Status proved = set_up_and_prove(registry, job, parts.get());
+    Status intact = check_hosts_intact(job.places);
+    if (intact && parts->system) intact = parts->check_intact();
+    if (const Status released = release_hosts(job.places); proved) proved = released;
     if (intact) return proved;
     // The history would wrongly blame the system.
     std::error_code ignored;

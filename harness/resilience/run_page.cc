@@ -156,6 +156,10 @@ std::string checks_table(const PageRuns& runs) {
         const RunHeadline headline = headline_of(run);
         return toned_cell(headline.severity, headline.outcome);
     });
+    if (!runs.front()->history.header.network.empty()) {
+        add_row("Network", "what connected the nodes",
+                [](const ProofRun& run) { return HtmlCell{run.history.header.network}; });
+    }
     for (const AvailabilityKey& key : kAvailabilityKeys) {
         const auto& availability = runs.front()->judgement.availability;
         if (!availability || !availability->values.at(key.measure).limit) continue;

@@ -9,6 +9,7 @@ walrus_room(harness_runner COLD
                walrus::harness_scenario walrus::harness_streams walrus::harness_workload
                nlohmann_json::nlohmann_json
   PRIVATE_DEPS walrus::harness_check walrus::harness_steps walrus::harness_worker fmt::fmt
+               walrus::harness_hosts
   TESTS        child_process_test.cc gate_test.cc warnings_test.cc workspace_test.cc
   TEST_DEPS    walrus::testing
 )

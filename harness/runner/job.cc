@@ -54,6 +54,7 @@ WALRUS_JSON_KEYS(Job) {
     io("duration_ns", v.duration_ns);
     io("proof", v.proof);
     io("workers", v.workers);
+    io.later("hosts_file", v.hosts_file, !v.hosts_file.empty());
     io.later("places", v.places, !v.places.empty());
     io("streams", v.streams);
 }

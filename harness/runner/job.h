@@ -72,6 +72,7 @@ struct Job {
     std::uint64_t duration_ns = 0;     // kFloor, of each of its two halves.
     ProofOrder proof;
     Workers workers;
+    std::string hosts_file;         // If it is set, the job starts its nodes on those hosts.
     std::vector<NodePlace> places;  // On a testbed.  The child gets no functions of a place.
     StreamEvidence streams;         // kReadBack of a Kafka workload; its journal is in `journal`.
 };

@@ -24,7 +24,7 @@ KeptServers::~KeptServers() {
 
 Result<Settings> KeptServers::attach(const SystemSpec& system, const Row& row,
                                      const std::vector<Row>& all_rows,
-                                     const ChildProgress& progress) {
+                                     const ChildProgress& progress, const std::string& hosts_file) {
     // A driver file sets the durability class when it starts the nodes, and not for each topic.
     const auto fits = [&](Durability durability) {
         return system.driver != kCommandDriver || durability == row.durability;
@@ -40,6 +40,7 @@ Result<Settings> KeptServers::attach(const SystemSpec& system, const Row& row,
     job.kind = JobKind::kServe;
     job.directory = *directory;
     job.system = system;
+    job.hosts_file = hosts_file;
     job.row = row;
     // The brokers outlive this row, so only its workload applies to them.
     job.row.settings.clear();

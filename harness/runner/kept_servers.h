@@ -27,7 +27,8 @@ public:
     // A new server is warmed up for `row`, and for the Kafka workloads in `all_rows` that use it.
     // All servers share the client processes of the first one that has any.
     Result<Settings> attach(const SystemSpec& system, const Row& row,
-                            const std::vector<Row>& all_rows, const ChildProgress& progress);
+                            const std::vector<Row>& all_rows, const ChildProgress& progress,
+                            const std::string& hosts_file = "");
     // Kills the server, and the servers that share client processes with it.  After a failure, the
     // next repetition thus gets new ones.
     void drop(const std::string& system);

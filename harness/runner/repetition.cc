@@ -66,7 +66,8 @@ void RepetitionTaker::take(Job job, const std::string& label, Repetition& repeti
         if (options_.progress && !servers_.has(job.system.name)) {
             options_.progress("starting and warming up the brokers");
         }
-        auto attachment = servers_.attach(job.system, job.row, options_.rows, options_.progress);
+        auto attachment =
+            servers_.attach(job.system, job.row, options_.rows, options_.progress, job.hosts_file);
         if (!attachment) {
             repetition.error = "starting the server: " + attachment.error().message;
             return;

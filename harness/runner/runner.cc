@@ -163,6 +163,7 @@ private:
 
     // This machine's disk says nothing about an external cluster.
     bool is_all_external() const {
+        if (!options_.hosts_file.empty()) return true;
         return std::ranges::none_of(scenario_.systems, [](const SystemSpec& system) {
             return external_address(system.settings).empty();
         });
@@ -263,6 +264,7 @@ private:
         job.seed = repetition.seed;
         job.run_id = random_.next();
         job.workers = options_.workers;
+        job.hosts_file = options_.hosts_file;
         job.plain_reads_first = (repetition.round + repetition.position) % 2 == 0;
         std::string label =
             fmt::format("r{}-{}", repetition.round, as_file_name(row.name + "-" + system));

@@ -34,6 +34,7 @@ struct RunOptions {
     GateLimits gate;
     std::uint64_t child_slack_ms = 120'000;  // What a child may take beyond its planned time.
     Workers workers;
+    std::string hosts_file = {};       // The hosts for the nodes.  It is "" for this machine.
     TestbedFactory make_testbed = {};  // Null if named conditions are not available.
 };
 

@@ -8,8 +8,10 @@
 #include <utility>
 
 #include "harness/driver/settings.h"
+#include "harness/hosts/placement.h"
 #include "harness/runner/child.h"
 #include "harness/runner/child_process.h"
+#include "harness/scenario/resilience.h"
 #include "harness/steps/step_runner.h"
 #include "harness/streams/broker_warm_up.h"
 #include "harness/worker/worker.h"
@@ -148,7 +150,10 @@ void warm_up(const Registry& registry, Job job, System& system, const LiveProgre
         if (runs_steps) return rehearse_steps(**attached, row, machine_clock(), progress);
         return rehearse_row(**attached, job.row, kernel_clock(), deadline_ns, progress);
     };
-    system.note_warm_up(warm_up_brokers(job.warm_up_rows, rehearse, kernel_clock(), limit_ns));
+    const std::string outcome =
+        warm_up_brokers(job.warm_up_rows, rehearse, kernel_clock(), limit_ns);
+    system.note_warm_up(job.hosts_file.empty() ? outcome
+                                               : "brokers not observed; clients " + outcome);
 }
 
 Status serve(const Registry& registry, Job job, const LiveProgress& progress, Answer& answer,
@@ -159,6 +164,11 @@ Status serve(const Registry& registry, Job job, const LiveProgress& progress, An
         if (library == "java") job.row.settings[kClientLibrary] = library;
     }
     raise_open_file_limit();
+    if (!job.hosts_file.empty()) {
+        auto places = place_on_hosts(job.hosts_file, nodes_of(job.system), job.directory);
+        if (!places) return std::move(places).error();
+        job.places = std::move(*places);
+    }
     auto opened = open_system(registry, job);
     if (!opened) return std::move(opened).error();
     system = std::move(*opened);

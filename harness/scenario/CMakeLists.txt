@@ -1,11 +1,11 @@
 walrus_room(harness_scenario COLD
-  HEADERS conditions.h names.h
+  HEADERS conditions.h hosts_file.h names.h
           expectation.h json_keys.h network_kind.h resilience.h scale.h scenario.h scenario_json.h
           resilience_secrets.h stream_workload.h toml_text.h driver_file.h without_faults.h
           availability_limits.h operator_plan.h
           saved_scenario.h scenario_files.h scenario_steps.h user_operations.h
   SOURCES expectation.cc omb/omb_driver.cc omb/omb_yaml.cc resilience_toml.cc scale.cc scenario.cc
-          conditions.cc faults/gray_fault_toml.cc
+          conditions.cc hosts_file.cc faults/gray_fault_toml.cc
           scenario_json.cc scenario_parts.cc scenario_toml.cc stream_toml.cc text_encoding.cc
           toml_reader.cc toml_text.cc workload_toml.cc resilience_secrets.cc ageing_toml.cc
           driver_file.cc faults/fault_toml.cc without_faults.cc

@@ -11,6 +11,7 @@ enum class NetworkKind {
     kNamespaces,  // Of each node its own, in the kernel; packets are dropped.
     kProxy,       // A program between them, which holds bytes back.  Needs no rights.
     kAuto,        // kNamespaces where that is allowed, else kProxy.
+    kHosts,       // The network between the hosts of --hosts.  A scenario cannot name it.
 };
 // "none", "namespaces", "proxy", "auto".
 std::string_view network_name(NetworkKind kind);

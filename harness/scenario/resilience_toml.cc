@@ -381,6 +381,7 @@ std::string_view network_name(NetworkKind kind) {
         case NetworkKind::kNamespaces: return "namespaces";
         case NetworkKind::kProxy: return "proxy";
         case NetworkKind::kAuto: return "auto";
+        case NetworkKind::kHosts: return "hosts";
     }
     return "unknown";
 }

@@ -39,6 +39,14 @@ FinalCrashPlan plan_final_crash(const ResilienceScenario& scenario, const System
             fmt::format("durability class {} does not promise that", durability_name(durability))};
 }
 
+FinalCrashPlan plan_final_crash_on_hosts(const ResilienceScenario& scenario,
+                                         const SystemSpec& system) {
+    FinalCrashPlan plan = plan_final_crash(scenario, system);
+    if (plan.kind != FinalCrashKind::kPowerLoss) return plan;
+    return plan.reduced_to(FinalCrashKind::kKill, "none can be simulated on other hosts",
+                           "run without --hosts");
+}
+
 std::string why_syncs_are_unproven(const FinalCrashPlan& plan) {
     if (!plan.needs_power_cut || plan.kind == FinalCrashKind::kPowerLoss) return "";
     return fmt::format(

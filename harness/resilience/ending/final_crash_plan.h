@@ -26,6 +26,10 @@ struct FinalCrashPlan {
 // scenario permits.
 FinalCrashPlan plan_final_crash(const ResilienceScenario& scenario, const SystemSpec& system);
 
+// Returns the same for nodes on other hosts, which cannot have a simulated power cut.
+FinalCrashPlan plan_final_crash_on_hosts(const ResilienceScenario& scenario,
+                                         const SystemSpec& system);
+
 // Returns why a run that ends with this crash cannot pass and what to do, or "" if it can pass.
 std::string why_syncs_are_unproven(const FinalCrashPlan& plan);
 

@@ -6,7 +6,7 @@ walrus_room(harness_fault
           object_store_server.cc power_cut_recorder.cc record_search.cc restart_fault.cc
   DEPS         walrus::base walrus::harness_driver walrus::harness_faultfs
                walrus::harness_clock walrus::harness_network walrus::harness_scenario
-  PRIVATE_DEPS fmt::fmt walrus::harness_metrics walrus::harness_workload
+  PRIVATE_DEPS fmt::fmt walrus::harness_hosts walrus::harness_metrics walrus::harness_workload
   LABEL        system
   TESTS        disk_fault_test.cc fault_test.cc membership_fault_test.cc record_search_test.cc
   TEST_DEPS    walrus::harness_workload walrus::testing

@@ -24,7 +24,7 @@ constexpr std::uint64_t kStormGapNs = 150'000'000;  // At most, between a start 
 class PauseFault final : public SignalFault<SIGSTOP> {
 public:
     using SignalFault::SignalFault;
-    Result<std::string> heal() override { return resume_process(facts().pid); }
+    Result<std::string> heal() override { return resume_process(facts()); }
     Result<std::string> await_healed() override { return std::string(); }
 };
 
@@ -37,7 +37,7 @@ public:
         PacedClock& clock = machine_clock();
         std::string last;
         for (std::uint32_t i = 0; i < restarts_; ++i) {
-            auto killed = kill_process(facts().pid);
+            auto killed = ProcessSignal(facts(), SIGKILL).await_effect();
             if (!killed) return killed;
             last = std::move(*killed);
             if (i + 1 == restarts_) break;

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "harness/hosts/remote_host.h"
 #include "harness/metrics/paced_clock.h"
 #include "harness/resilience/fault/data_fault.h"
 #include "harness/resilience/fault/node_fault.h"
@@ -42,8 +43,17 @@ public:
 
 protected:
     Membership* members() const { return tools_.nodes.membership(); }
-    bool has_several_disks() const {
-        return tools_.disks != nullptr && tools_.disks->disks_per_node() > 1;
+    // Deletes the node's data, and returns what was deleted.  Fails if there was nothing.
+    Result<std::string> wipe() const {
+        const NodeFacts node = facts();
+        const bool has_several_disks =
+            tools_.disks != nullptr && tools_.disks->disks_per_node() > 1;
+        if (!node.remote) return wipe_directory(node.data, has_several_disks);
+        RemoteHost& host = node.remote->host();
+        const auto files = host.empty_directory(node.data);
+        if (!files) return files.error();
+        if (*files == 0) return Error{Errc::kNotFound, "the node has no data on " + host.name()};
+        return fmt::format("deleted {} files on {}", *files, host.name());
     }
 };
 
@@ -53,7 +63,7 @@ public:
     Result<std::string> inject() override {
         const auto killed = SignalFault::inject();
         if (!killed) return killed;
-        const auto wiped = wipe_directory(facts().data, has_several_disks());
+        const auto wiped = wipe();
         if (!wiped) return wiped;
         return *killed + "; " + *wiped;
     }
@@ -77,7 +87,7 @@ public:
     Result<std::string> inject() override {
         std::vector<ProcessSignal> signals;
         for (std::uint32_t node = 0; node < tools_.nodes.count(); ++node) {
-            signals.emplace_back(tools_.nodes.facts(node).pid, SIGKILL);
+            signals.emplace_back(tools_.nodes.facts(node), SIGKILL);
         }
         for (ProcessSignal& signal : signals) signal.send();
         std::string seen;
@@ -86,10 +96,10 @@ public:
             if (!killed) return killed;
             seen += *killed + "; ";
         }
-        const auto wiped = wipe_directory(facts().data, has_several_disks());
+        const auto wiped = wipe();
         if (!wiped) return wiped;
         WALRUS_RETURN_IF_ERROR(tools_.nodes.start(node_));
-        return fmt::format("{}{}; started alone as pid {}", seen, *wiped, facts().pid);
+        return fmt::format("{}{}; started alone as {}", seen, *wiped, process_name(facts()));
     }
     Result<std::string> heal() override {
         const Status early = tools_.nodes.wait_ready(node_, kLookMs);

@@ -24,13 +24,13 @@ public:
         if (tools_.is_destroyed(node_))
             return std::string("the node has left for good and stays down");
         WALRUS_RETURN_IF_ERROR(tools_.nodes.start(node_));
-        return fmt::format("started as pid {}", facts().pid);
+        return fmt::format("started as {}", process_name(facts()));
     }
     Result<std::string> await_healed() override {
         if (has_survived_ || tools_.is_destroyed(node_)) return std::string();
         WALRUS_RETURN_IF_ERROR(await_recovery(
             [&](std::uint64_t timeout_ms) { return tools_.nodes.wait_ready(node_, timeout_ms); }));
-        return fmt::format("pid {} answers at {}", facts().pid, facts().address);
+        return fmt::format("{} answers at {}", process_name(facts()), facts().address);
     }
     std::uint64_t last_unfinished_ns() const final { return last_unfinished_ns_; }
 
@@ -92,7 +92,7 @@ public:
     ProcessSignal* prepare() final {
         if (!signal_) {
             const NodeFacts node = this->facts();
-            signal_.emplace(node.pid, Signal == SIGTERM ? node.stop_signal : Signal);
+            signal_.emplace(node, Signal == SIGTERM ? node.stop_signal : Signal);
         }
         return &*signal_;
     }
@@ -105,7 +105,8 @@ public:
         if (!seen || Signal == SIGSTOP || this->facts().pid != pid) return seen;
         const auto status = this->tools_.nodes.collected_status(this->node_);
         if (!status) return seen;
-        return fmt::format("pid {} {}", pid, ProcessExit{.wait_status = *status}.text());
+        return fmt::format("{} {}", process_name(this->facts()),
+                           ProcessExit{.wait_status = *status}.text());
     }
 
 private:

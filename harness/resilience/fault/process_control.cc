@@ -9,6 +9,7 @@
 
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/process_tree.h"
+#include "harness/hosts/remote_host.h"
 #include "harness/metrics/paced_clock.h"
 
 namespace walrus::harness {
@@ -45,6 +46,28 @@ bool is_graceful(int signal) {
     return signal == SIGTERM || signal == SIGINT;
 }
 
+// Sends SIGSTOP or SIGCONT to all processes of a remote node until every thread has followed it.
+Result<std::string> set_remote_stopped(RemoteProcess& process, bool is_stopped) {
+    const int signal = is_stopped ? SIGSTOP : SIGCONT;
+    Result<std::string> states = std::string();
+    const bool has_followed = await(kWitnessMs, [&] {
+        const Status sent = process.signal_all(signal);
+        states = sent ? process.thread_states() : sent.error();
+        if (!states || states->empty()) return true;
+        return (is_stopped ? states->find_first_not_of("Tt") : states->find('T')) ==
+               std::string::npos;
+    });
+    if (!states) return states;
+    if (states->empty()) return Error{Errc::kNotFound, process.name() + " has exited"};
+    if (!has_followed) {
+        return Error{Errc::kTimeout,
+                     fmt::format("the threads of {} are in the states {} after SIG{}",
+                                 process.name(), *states, ::sigabbrev_np(signal))};
+    }
+    return fmt::format("{} thread of {} is in state T", is_stopped ? "every" : "no",
+                       process.name());
+}
+
 }  // namespace
 
 ProcessSignal::ProcessSignal(pid_t pid, int signal)
@@ -55,17 +78,42 @@ ProcessSignal::ProcessSignal(pid_t pid, int signal)
     sent_.emplace(Error{Errc::kNotFound, "the process had already exited: " + describe_end(pid)});
 }
 
+ProcessSignal::ProcessSignal(const NodeFacts& node, int signal) : ProcessSignal(node.pid, signal) {
+    remote_ = node.remote;
+    if (remote_ && sent_)
+        sent_.emplace(Error{Errc::kNotFound, remote_->name() + " had already exited"});
+}
+
 void ProcessSignal::send() {
-    if (sent_) return;
+    if (sent_ || delivery_.valid()) return;
+    if (remote_) {
+        delivery_ = std::async(std::launch::async, &RemoteProcess::signal, remote_, signal_);
+        return;
+    }
     sent_ = send_signal(pid_, signal_);
     for (const pid_t each : processes_) {
         if (each != pid_) ::kill(each, signal_);
     }
 }
 
-Result<std::string> ProcessSignal::await_effect() {
+void ProcessSignal::await_delivery() {
     send();
+    if (delivery_.valid()) sent_ = delivery_.get();
+}
+
+Result<std::string> ProcessSignal::await_remote_effect() {
+    if (signal_ == SIGSTOP) return set_remote_stopped(*remote_, true);
+    const std::uint64_t timeout_ms = is_graceful(signal_) ? kTermMs : kWitnessMs;
+    if (const auto ended = remote_->wait(timeout_ms))
+        return fmt::format("{} {}", remote_->name(), ended->text());
+    return Error{Errc::kTimeout, fmt::format("{} still ran {} ms after SIG{}", remote_->name(),
+                                             timeout_ms, ::sigabbrev_np(signal_))};
+}
+
+Result<std::string> ProcessSignal::await_effect() {
+    await_delivery();
     if (!*sent_) return sent_->error();
+    if (remote_) return await_remote_effect();
     if (signal_ == SIGSTOP) {
         // The node may have started another process since the constructor ran.
         for (const pid_t each : process_tree(pid_)) ::kill(each, SIGSTOP);
@@ -81,6 +129,14 @@ Result<std::string> ProcessSignal::await_effect() {
     }
     return Error{Errc::kTimeout, fmt::format("pid {} still ran {} ms after SIG{}", pid_, timeout_ms,
                                              ::sigabbrev_np(signal_))};
+}
+
+std::string process_name(const NodeFacts& node) {
+    return node.remote ? node.remote->name() : fmt::format("pid {}", node.pid);
+}
+
+Result<std::string> resume_process(const NodeFacts& node) {
+    return node.remote ? set_remote_stopped(*node.remote, false) : resume_process(node.pid);
 }
 
 Result<std::string> kill_process(pid_t pid) {

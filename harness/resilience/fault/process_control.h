@@ -7,10 +7,13 @@
 #include <sys/types.h>
 
 #include <cstdint>
+#include <future>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "harness/driver/nodes.h"
 #include "harness/driver/process_tree.h"
 #include "walrus/base/result.h"
 
@@ -22,23 +25,37 @@ class ProcessSignal {
 public:
     // Finds the processes, and sends nothing yet.
     ProcessSignal(pid_t pid, int signal);
+    // The same for a node, which may run on another host.
+    ProcessSignal(const NodeFacts& node, int signal);
 
     // Sends the signal without waiting.  Further calls do nothing.
     void send();
+    // Calls send(), and returns when the node's host has delivered the signal.
+    void await_delivery();
     // Calls send(), and waits until every thread has exited or, for SIGSTOP, has stopped.  Fails
     // with kNotFound if the process had already exited, and with kTimeout if it keeps running.
     Result<std::string> await_effect();
 
 private:
+    // Implements await_effect() for a node on another host, with evidence from that host.
+    Result<std::string> await_remote_effect();
+
     pid_t pid_;
     int signal_;
     std::vector<pid_t> processes_;
     std::optional<Status> sent_;
+    std::shared_ptr<RemoteProcess> remote_;
+    std::future<Status> delivery_;  // It is valid while the signal travels to another host.
 };
+
+// Returns "pid 17", or "pid 17 on kafka1" for a node on another host.
+std::string process_name(const NodeFacts& node);
 
 // SIGKILL.  A child of this process stays to be waited for by whoever started it.
 Result<std::string> kill_process(pid_t pid);
 // SIGCONT: until it is no longer stopped.
 Result<std::string> resume_process(pid_t pid);
+// The same for a node, which may run on another host.
+Result<std::string> resume_process(const NodeFacts& node);
 
 }  // namespace walrus::harness

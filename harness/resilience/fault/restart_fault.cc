@@ -10,6 +10,7 @@
 #include <string>
 
 #include "harness/driver/file_descriptor.h"
+#include "harness/hosts/remote_process.h"
 #include "harness/resilience/fault/node_fault.h"
 
 namespace walrus::harness {
@@ -31,7 +32,11 @@ struct NodeImage {
 NodeImage image_of(const NodeFacts& node) {
     NodeImage image;
     std::error_code error;
-    for (const pid_t pid : process_tree(node.pid)) {
+    if (node.remote) {
+        image.programs.insert(node.remote->executable().value_or("an unknown program"));
+        image.inputs.insert(node.remote->command());
+    }
+    for (const pid_t pid : node.remote ? std::vector<pid_t>() : process_tree(node.pid)) {
         const fs::path process = fmt::format("/proc/{}", pid);
         const fs::path program = fs::read_symlink(process / "exe", error);
         if (!error) image.programs.insert(program);
