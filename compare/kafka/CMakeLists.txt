@@ -21,7 +21,7 @@ walrus_room(compare_kafka
           properties/client_properties.cc properties/java_properties.cc
           properties/properties_file.cc properties/config_providers.cc
           properties/property_limits.cc properties/tls_settings.cc
-          streams/group_consumer.cc
+          streams/broker_metrics.cc streams/group_consumer.cc
           streams/partition_offsets.cc streams/topic_handles.cc
           streams/transient_clients.cc
           ${CMAKE_CURRENT_BINARY_DIR}/kafka_pom.cc ${CMAKE_CURRENT_BINARY_DIR}/host_sources.cc
@@ -35,6 +35,7 @@ walrus_room(compare_kafka
   PRIVATE_DEPS fmt::fmt nlohmann_json::nlohmann_json walrus::harness_metrics
                walrus::client OpenSSL::Crypto OpenSSL::SSL walrus::http PkgConfig::rdkafka
                walrus::net walrus::protocol walrus::records walrus::harness_hosts
+               walrus::harness_workload
   LABEL        system
   TESTS        kafka_broker_test.cc kafka_driver_test.cc
                request_steps_test.cc properties/client_properties_test.cc

@@ -11,6 +11,7 @@
 
 #include "compare/kafka/java/java_config.h"
 #include "compare/kafka/properties/property_limits.h"
+#include "compare/kafka/streams/broker_metrics.h"
 #include "harness/driver/settings.h"
 #include "harness/driver/streams.h"
 #include "walrus/base/text.h"
@@ -117,6 +118,7 @@ bool allows_idempotence(const KafkaOptions& options) {
 Status read_overrides(harness::SettingsReader& reader, KafkaOptions& options) {
     options.broker_overrides = reader.with_prefix("broker.");
     options.topic_overrides = reader.with_prefix("topic.");
+    auto metrics_urls = parse_metrics_urls(reader.text("metrics", ""));
     options.name_prefix = reader.text("name_prefix", "bench-");
     options.wait_for_partitions = reader.flag("wait_for_partitions", true);
     auto security = Security::read(reader);
@@ -126,6 +128,13 @@ Status read_overrides(harness::SettingsReader& reader, KafkaOptions& options) {
     if (!security) return std::move(security).error();
     options.security = std::move(*security);
     const bool is_external = !options.address.empty() && options.warmed_up.empty();
+    if (!metrics_urls) return std::move(metrics_urls).error();
+    options.metrics_urls = std::move(*metrics_urls);
+    if (!is_external && !options.metrics_urls.empty()) {
+        return Error{Errc::kInvalidArgument,
+                     "setting metrics: requires the setting address, because the harness measures "
+                     "the brokers that it starts directly"};
+    }
     if (is_external && (options.security.is_on() || !options.broker_overrides.empty())) {
         return Error{
             Errc::kInvalidArgument,

@@ -22,6 +22,7 @@ struct KafkaOptions {
     std::string address = {};
     // Of the servers there, when they run on this machine; for resources.
     std::vector<pid_t> pids;
+    std::vector<std::string> metrics_urls;  // The Prometheus endpoints of the servers there.
 
     // Servers of our own.
     std::uint32_t nodes = 1;

@@ -10,6 +10,7 @@
 #include "compare/kafka/java/java_config.h"
 #include "compare/kafka/kafka_producer.h"
 #include "compare/kafka/requests/request_client.h"
+#include "compare/kafka/streams/broker_metrics.h"
 #include "compare/kafka/streams/stream_clients.h"
 #include "walrus/base/random.h"
 #include "walrus/base/text.h"
@@ -20,8 +21,13 @@ using harness::TopicSet;
 
 // No run lasts so long that a longer retention could delete its records.
 constexpr std::uint64_t kDayMs = 86'400'000;
+// The first scrape of a JMX exporter is slow.  A later one delays the contact with the workers,
+// which stop their load after 10 s without it.
+constexpr std::uint64_t kFirstScrapeTimeoutMs = 30'000;
+constexpr std::uint64_t kScrapeTimeoutMs = 8'000;
 
 Result<harness::TopicFacts> KafkaStreams::inspect(const std::string& existing) {
+    WALRUS_RETURN_IF_ERROR(fetch_broker_metrics(host_.options, kFirstScrapeTimeoutMs));
     if (existing.empty()) {
         const TopicShape cluster_defaults{.config = host_.options.topic_overrides};
         WALRUS_RETURN_IF_ERROR(host_.topics.create(1, cluster_defaults));
@@ -76,6 +82,7 @@ Result<TopicSet> KafkaStreams::open_existing(const harness::TopicPlan& plan) {
 
 Result<TopicSet> KafkaStreams::open_topics(const harness::TopicPlan& plan) {
     if (const auto clients = client_processes(); !clients) return clients.error();
+    WALRUS_RETURN_IF_ERROR(fetch_broker_metrics(host_.options, kFirstScrapeTimeoutMs));
     TopicSet topics;
     if (plan.existing.empty()) {
         WALRUS_RETURN_IF_ERROR(host_.create_topics(plan.topics, plan.partitions));
@@ -103,6 +110,11 @@ Result<TopicSet> KafkaStreams::open_topics(const harness::TopicPlan& plan) {
             commit_start_offsets(consumer_properties(host_.options), topics, group));
     }
     return topics;
+}
+
+std::vector<std::string> KafkaStreams::scrape_brokers() {
+    return fetch_broker_metrics(host_.options, kScrapeTimeoutMs)
+        .value_or(std::vector<std::string>());
 }
 
 harness::Settings KafkaStreams::client_settings() const {

@@ -30,6 +30,7 @@ public:
     Result<harness::TopicSet> open_topics(const harness::TopicPlan& plan) override;
     harness::Settings client_settings() const override;
     Result<std::vector<pid_t>> client_processes() override;
+    std::vector<std::string> scrape_brokers() override;
     Result<std::vector<std::int64_t>> end_offsets(const harness::TopicSet& topics) override;
     Result<std::vector<std::int64_t>> committed_offsets(const harness::TopicSet& topics,
                                                         const std::string& group,

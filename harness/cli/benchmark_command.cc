@@ -26,6 +26,7 @@ Examples:
   walrus-harness bench broker:9092 --rate 20k --expect 'p99<20ms' --save nightly.toml
   walrus-harness bench broker:9092 --rate auto --expect 'p99<20ms'
   walrus-harness bench broker:9092 --client-library java -X batch.size=131072
+  walrus-harness bench broker:9092 --rate 20k --metrics b1:9090,b2:9090,b3:9090
   walrus-harness bench old:9092 new:9092 --duration 10s
 
 The harness deletes the topics and consumer groups that it creates. With --topic, it adds records
@@ -48,76 +49,10 @@ Result<Scenario> bench_scenario(const BenchArguments& arguments,
     Status valid = scenario ? Status() : scenario.error();
     if (valid && registry != nullptr) valid = check_against(*scenario, *registry);
     if (valid) return scenario;
-    std::string first = valid.error().message.substr(0, valid.error().message.find('\n'));
-    if (first.starts_with(path + ":")) first.erase(0, first.find(": ") + 2);
-    for (const std::string_view table : {"[[row]] workload: ", "[[row]] ", "[workload] "}) {
-        if (first.starts_with(table)) first.erase(0, table.size());
-    }
-    return Error{Errc::kInvalidArgument, first};
+    return first_problem(valid.error(), path);
 }
 
-}  // namespace
-
-void add_worker_options(CLI::App& command, RunArguments& arguments) {
-    CLI::Option* token = command.add_option("--token-file", arguments.token_file,
-                                            "File with the token that the workers require");
-    CLI::Option* workers =
-        command
-            .add_option("--workers", arguments.workers,
-                        "Run the producers and consumers on these workers (HOST:PORT,...) instead "
-                        "of on this machine")
-            ->delimiter(',')
-            ->allow_extra_args(false)
-            ->needs(token);
-    token->needs(workers);
-}
-
-BenchCommand::BenchCommand(CLI::App& app, std::string command_line, bool& quiet) {
-    run_.command_line = std::move(command_line);
-    // A broker on this machine counts as other load, so repeating a measurement would not help.
-    run_.keep_disturbed = true;
-    run_.gate_budget = "0s";
-    CLI::App& bench =
-        *app.add_subcommand("bench", "Benchmark a running Kafka cluster, or compare two");
-    bench.footer(kBenchExamples);
-    add_cluster_options(bench);
-    add_load_options(bench);
-    for (const char* name :
-         {"--partitions", "--producers", "--consumers", "--groups", "--transaction"}) {
-        bench.get_option(name)->transform([](const std::string& text) {
-            const auto count = parse_whole_count(text);
-            return count ? std::to_string(*count) : text;
-        });
-    }
-    for (const auto& [name, unit] : {std::pair{"--compressible", "%"}, {"--rate", "/s"}}) {
-        bench.get_option(name)->transform([suffix = std::string(unit)](const std::string& text) {
-            return text.ends_with(suffix) ? text.substr(0, text.size() - suffix.size()) : text;
-        });
-    }
-    bench.add_option("--duration", arguments_.duration,
-                     "Length of each measurement (default: 30s)");
-    bench.add_option("--warmup,--warm-up", arguments_.warmup,
-                     "Unmeasured load before each measurement (default: a fifth of the duration, "
-                     "at most 5s, or 30s with the Java client)");
-    bench
-        .add_option("--repetitions", arguments_.repetitions,
-                    "Measurements of each rate (default: 1, or 5 to compare clusters)")
-        ->check(CLI::Range(1, 1000));
-    bench
-        .add_option("--expect", arguments_.expect,
-                    "Limit that every rate must meet, such as 'p99<20ms'. Metrics: p50, p99, "
-                    "p99.9, max, e2e-p50, e2e-p99, e2e-p99.9, rate, throughput, lag")
-        ->delimiter(',')
-        ->allow_extra_args(false);
-    bench.add_option("--save", save_, "Also save the benchmark as a scenario file for 'run'");
-    bench.add_option("--out", run_.out,
-                     "Directory for the result bundle (default: bundles/<date>-bench-<seed>)");
-    add_worker_options(bench, run_);
-    bench.add_flag("--quiet", quiet, "Do not show progress");
-}
-
-void BenchCommand::add_cluster_options(CLI::App& bench) {
-    BenchArguments& given = arguments_;
+void add_cluster_options(CLI::App& bench, BenchArguments& given) {
     bench
         .add_option("address", given.addresses,
                     "Bootstrap servers of a cluster, as HOST:PORT[,HOST:PORT]. A second cluster "
@@ -159,10 +94,19 @@ void BenchCommand::add_cluster_options(CLI::App& bench) {
     bench.add_option("--broker-pid", given.broker_pids,
                      "Process ids of the brokers, if they run on this machine, to report their CPU "
                      "time");
+    CLI::Option* metrics =
+        bench
+            .add_option("--metrics", given.metrics,
+                        "Prometheus endpoints of all brokers, as HOST:PORT or URL with commas, to "
+                        "report their CPU time and memory. Give it once for each cluster")
+            ->allow_extra_args(false);
+    bench
+        .add_option("--admin-token-file", given.admin_token_file,
+                    "File with the bearer token that the endpoints of --metrics require")
+        ->needs(metrics);
 }
 
-void BenchCommand::add_load_options(CLI::App& bench) {
-    BenchArguments& given = arguments_;
+void add_load_options(CLI::App& bench, BenchArguments& given) {
     bench.add_option("--keys", given.keys, "Number of distinct record keys (default: no keys)");
     bench.add_option("--key-distribution", given.key_distribution,
                      "uniform (default), zipf for a few hot keys, or round-robin");
@@ -202,11 +146,102 @@ void BenchCommand::add_load_options(CLI::App& bench) {
         .add_option("--rate", given.rates,
                     "Records per second of all producers, such as 10k,50k,max. Each rate is "
                     "measured separately. auto searches for the highest rate that meets the limit "
-                    "on p99 of --expect (default: max)")
+                    "on p99 or e2e-p99 of --expect (default: max)")
         ->delimiter(',')
         ->allow_extra_args(false);
+    bench
+        .add_option("--max-rate", given.max_rate_per_s,
+                    "Highest rate that a search may offer, in records per second (default: no "
+                    "limit)")
+        ->check(CLI::Range(1, 1'000'000'000));
     bench.add_option("--backlog", given.backlog,
                      "Write this much, such as 5GiB, and measure how fast the groups read it");
+}
+
+}  // namespace
+
+void add_bench_options(CLI::App& bench, BenchArguments& given) {
+    add_cluster_options(bench, given);
+    add_load_options(bench, given);
+    for (const char* name : {"--partitions", "--producers", "--consumers", "--groups",
+                             "--transaction", "--max-rate"}) {
+        bench.get_option(name)->transform([](const std::string& text) {
+            const auto count = parse_whole_count(text);
+            return count ? std::to_string(*count) : text;
+        });
+    }
+    for (const auto& [name, unit] : {std::pair{"--compressible", "%"}, {"--rate", "/s"}}) {
+        bench.get_option(name)->transform([suffix = std::string(unit)](const std::string& text) {
+            return text.ends_with(suffix) ? text.substr(0, text.size() - suffix.size()) : text;
+        });
+    }
+}
+
+Error first_problem(const Error& error, const std::string& path) {
+    std::string first = error.message.substr(0, error.message.find('\n'));
+    if (first.starts_with(path + ":")) first.erase(0, first.find(": ") + 2);
+    for (const std::string_view table : {"[[row]] workload: ", "[[row]] ", "[workload] "}) {
+        if (first.starts_with(table)) first.erase(0, table.size());
+    }
+    return Error{Errc::kInvalidArgument, first};
+}
+
+Result<std::vector<TopicFacts>> inspect_clusters(const std::vector<SystemSpec>& systems,
+                                                 const std::string& topic) {
+    std::vector<TopicFacts> clusters;
+    for (const SystemSpec& system : systems) {
+        const auto facts =
+            inspect_cluster(std::filesystem::read_symlink("/proc/self/exe"), system, topic);
+        if (!facts) return facts.error();
+        if (noted_signal() != 0) return Error{Errc::kFenced, "interrupted"};
+        clusters.push_back(*facts);
+    }
+    return clusters;
+}
+
+void add_worker_options(CLI::App& command, RunArguments& arguments) {
+    CLI::Option* token = command.add_option("--token-file", arguments.token_file,
+                                            "File with the token that the workers require");
+    CLI::Option* workers =
+        command
+            .add_option("--workers", arguments.workers,
+                        "Run the producers and consumers on these workers (HOST:PORT,...) instead "
+                        "of on this machine")
+            ->delimiter(',')
+            ->allow_extra_args(false)
+            ->needs(token);
+    token->needs(workers);
+}
+
+BenchCommand::BenchCommand(CLI::App& app, std::string command_line, bool& quiet) {
+    run_.command_line = std::move(command_line);
+    // A broker on this machine counts as other load, so repeating a measurement would not help.
+    run_.keep_disturbed = true;
+    run_.gate_budget = "0s";
+    CLI::App& bench =
+        *app.add_subcommand("bench", "Benchmark a running Kafka cluster, or compare two");
+    bench.footer(kBenchExamples);
+    add_bench_options(bench, arguments_);
+    bench.add_option("--duration", arguments_.duration,
+                     "Length of each measurement (default: 30s)");
+    bench.add_option("--warmup,--warm-up", arguments_.warmup,
+                     "Unmeasured load before each measurement (default: a fifth of the duration, "
+                     "at most 5s, or 30s with the Java client)");
+    bench
+        .add_option("--repetitions", arguments_.repetitions,
+                    "Measurements of each rate (default: 1, or 5 to compare clusters)")
+        ->check(CLI::Range(1, 1000));
+    bench
+        .add_option("--expect", arguments_.expect,
+                    "Limit that every rate must meet, such as 'p99<20ms'. Metrics: p50, p99, "
+                    "p99.9, max, e2e-p50, e2e-p99, e2e-p99.9, rate, throughput, lag")
+        ->delimiter(',')
+        ->allow_extra_args(false);
+    bench.add_option("--save", save_, "Also save the benchmark as a scenario file for 'run'");
+    bench.add_option("--out", run_.out,
+                     "Directory for the result bundle (default: bundles/<date>-bench-<seed>)");
+    add_worker_options(bench, run_);
+    bench.add_flag("--quiet", quiet, "Do not show progress");
 }
 
 Status BenchCommand::save(std::vector<SystemSpec> systems, const TopicFacts& topic) const {
@@ -254,15 +289,10 @@ ExitCode BenchCommand::run(const Registry& registry, const Terminal& terminal) c
     if (!scenario) return fail(scenario.error(), ExitCode::kUsage);
 
     note_signals_instead_of_dying();
-    std::vector<TopicFacts> clusters;
-    for (const SystemSpec& system : *systems) {
-        const auto facts = inspect_cluster(std::filesystem::read_symlink("/proc/self/exe"), system,
-                                           arguments_.topic);
-        if (const ExitCode code = exit_code_of_signal(); code != ExitCode::kOk) return code;
-        if (!facts) return fail(facts.error(), ExitCode::kSetupFailed);
-        clusters.push_back(*facts);
-    }
-    topic = common_topic(arguments_, clusters, notes);
+    const auto clusters = inspect_clusters(*systems, arguments_.topic);
+    if (const ExitCode code = exit_code_of_signal(); code != ExitCode::kOk) return code;
+    if (!clusters) return fail(clusters.error(), ExitCode::kSetupFailed);
+    topic = common_topic(arguments_, *clusters, notes);
     if (!topic) return fail(topic.error(), ExitCode::kUsage);
     scenario = bench_scenario(arguments_, *systems, *topic, &registry);
     if (!scenario) return fail(scenario.error(), ExitCode::kUsage);

@@ -20,8 +20,6 @@ public:
     ExitCode run(const Registry& registry, const Terminal& terminal) const;
 
 private:
-    void add_cluster_options(CLI::App& bench);
-    void add_load_options(CLI::App& bench);
     // Writes the scenario to save_, without its secrets.
     Status save(std::vector<SystemSpec> systems, const TopicFacts& topic) const;
 
@@ -29,6 +27,17 @@ private:
     RunArguments run_;
     std::string save_;
 };
+
+// Adds the options that describe the clusters and the load to `bench`.
+void add_bench_options(CLI::App& bench, BenchArguments& given);
+
+// Returns the first problem of a generated scenario that was parsed as `path`, without its place.
+Error first_problem(const Error& error, const std::string& path);
+
+// Asks each cluster about `topic`, or about the defaults of a new topic if the name is empty.
+// Fails if a cluster cannot be used, or after a signal.
+Result<std::vector<TopicFacts>> inspect_clusters(const std::vector<SystemSpec>& systems,
+                                                 const std::string& topic);
 
 // Adds the options --workers and --token-file to `command`.
 void add_worker_options(CLI::App& command, RunArguments& arguments);

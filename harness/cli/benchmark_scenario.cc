@@ -7,6 +7,7 @@
 #include <cmath>
 #include <filesystem>
 #include <fstream>
+#include <map>
 #include <set>
 #include <utility>
 
@@ -122,17 +123,26 @@ Result<std::string> workload_table(const BenchArguments& arguments, const TopicF
 
 // Returns the lines of the row that searches for the highest rate within the limit on p99.
 Result<std::string> rate_search_lines(const BenchArguments& arguments) {
-    std::optional<double> limit_ns;
+    std::map<ExpectedMetric, double> limits_ns;
     for (const std::string& text : arguments.expect) {
         const auto expectation = parse_expectation(text);
         if (!expectation) return bad_option("--expect", expectation.error().message);
-        if (expectation->metric == ExpectedMetric::kProduceP99 && expectation->is_upper_limit)
-            limit_ns = std::min(limit_ns.value_or(expectation->limit), expectation->limit);
+        if (!expectation->is_upper_limit) continue;
+        double& lowest = limits_ns.emplace(expectation->metric, expectation->limit).first->second;
+        lowest = std::min(lowest, expectation->limit);
     }
-    if (!limit_ns) return bad_option("--rate auto", "needs a limit such as --expect 'p99<20ms'");
-    return fmt::format(
+    auto limit = limits_ns.find(ExpectedMetric::kProduceP99);
+    const bool is_end_to_end = limit == limits_ns.end();
+    if (is_end_to_end) limit = limits_ns.find(ExpectedMetric::kEndToEndP99);
+    if (limit == limits_ns.end())
+        return bad_option("--rate auto", "needs a limit such as --expect 'p99<20ms'");
+    std::string lines = fmt::format(
         "measure = \"max-rate\"\np99 = \"{:.0f}ns\"\nworkload = {{ load = \"open\" }}\n",
-        *limit_ns);
+        limit->second);
+    if (is_end_to_end) lines += "end_to_end = true\n";
+    if (arguments.max_rate_per_s > 0)
+        lines += fmt::format("max_rate_per_s = {}\n", arguments.max_rate_per_s);
+    return lines;
 }
 
 // Returns each row's name and the lines that only this row has.
@@ -141,6 +151,8 @@ Result<std::vector<std::pair<std::string, std::string>>> bench_rows(
     std::vector<std::pair<std::string, std::string>> rows;
     std::vector<std::string> rates = arguments.rates;
     if (rates.empty() && arguments.backlog.empty()) rates.emplace_back("max");
+    if (arguments.max_rate_per_s > 0 && std::ranges::count(rates, "auto") == 0)
+        return bad_option("--max-rate", "applies only to the search of --rate auto");
     for (const std::string& rate : rates) {
         if (rate == "max") {
             rows.emplace_back("maximum rate", "");
@@ -186,6 +198,21 @@ Durability with_replicas(Durability durability, std::uint32_t replication) {
 
 }  // namespace
 
+Result<Settings> bench_settings(const BenchArguments& arguments) {
+    Settings common;
+    if (!arguments.compression.empty()) common["producer.compression.type"] = arguments.compression;
+    if (!arguments.client_library.empty()) common[kClientLibrary] = arguments.client_library;
+    if (!arguments.name_prefix.empty()) common["name_prefix"] = arguments.name_prefix;
+    if (!arguments.broker_pids.empty()) common["pid"] = arguments.broker_pids;
+    if (!arguments.admin_token_file.empty())
+        common["admin_token_file"] = std::filesystem::absolute(arguments.admin_token_file);
+    WALRUS_RETURN_IF_ERROR(add_assignments("-X", arguments.properties, "client.", common));
+    WALRUS_RETURN_IF_ERROR(
+        add_assignments("--topic-config", arguments.topic_configs, "topic.", common));
+    allow_large_records(arguments, common);
+    return common;
+}
+
 Result<std::vector<SystemSpec>> bench_systems(const BenchArguments& arguments) {
     const std::vector<std::string>& files = arguments.client_files;
     if (files.size() > 1 && files.size() != arguments.addresses.size()) {
@@ -194,22 +221,21 @@ Result<std::vector<SystemSpec>> bench_systems(const BenchArguments& arguments) {
     if (!arguments.broker_pids.empty() && arguments.addresses.size() > 1) {
         return bad_option("--broker-pid", "applies to one cluster only");
     }
-    Settings common;
-    if (!arguments.compression.empty()) common["producer.compression.type"] = arguments.compression;
-    if (!arguments.client_library.empty()) common[kClientLibrary] = arguments.client_library;
-    if (!arguments.name_prefix.empty()) common["name_prefix"] = arguments.name_prefix;
-    if (!arguments.broker_pids.empty()) common["pid"] = arguments.broker_pids;
-    WALRUS_RETURN_IF_ERROR(add_assignments("-X", arguments.properties, "client.", common));
-    WALRUS_RETURN_IF_ERROR(
-        add_assignments("--topic-config", arguments.topic_configs, "topic.", common));
-    allow_large_records(arguments, common);
+    if (!arguments.metrics.empty() && arguments.metrics.size() != arguments.addresses.size()) {
+        return bad_option("--metrics",
+                          "give it once for each cluster, with commas between the brokers");
+    }
+    const auto common = bench_settings(arguments);
+    if (!common) return common.error();
     std::vector<SystemSpec> systems;
     std::set<std::string> names;
     for (const std::string& address : arguments.addresses) {
         if (address.empty()) return bad_option("address", "must be HOST:PORT");
-        SystemSpec system{.name = address, .driver = "kafka", .settings = common};
+        SystemSpec system{.name = address, .driver = "kafka", .settings = *common};
         if (!names.insert(address).second) system.name += fmt::format(" ({})", systems.size() + 1);
         system.settings["address"] = address;
+        if (!arguments.metrics.empty())
+            system.settings["metrics"] = arguments.metrics[systems.size()];
         if (!files.empty()) {
             system.settings["client_file"] =
                 std::filesystem::absolute(files[files.size() > 1 ? systems.size() : 0]);
@@ -277,7 +303,8 @@ Result<std::string> bench_scenario_text(const BenchArguments& arguments,
         arguments.repetitions.value_or(compares ? kComparisonRounds : 1), *workload);
     std::vector<std::string> names;
     for (SystemSpec& system : systems) {
-        system.settings["replication"] = std::to_string(topic.replication);
+        if (topic.replication > 0)
+            system.settings["replication"] = std::to_string(topic.replication);
         text += system_toml(system);
         names.push_back(system.name);
     }

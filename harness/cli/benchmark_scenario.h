@@ -22,6 +22,8 @@ struct BenchArguments {
     std::string durability;
     std::string name_prefix;
     std::string broker_pids;
+    std::vector<std::string> metrics;  // For each cluster, the list of its brokers' endpoints.
+    std::string admin_token_file;
     std::string keys = "0";
     std::string key_distribution = "uniform";
     std::string payload_bytes = "1000";  // A size, or a range such as "200-8000".
@@ -36,12 +38,16 @@ struct BenchArguments {
     std::uint32_t transaction = 0;
     std::string rebalance_every;
     std::vector<std::string> rates;
+    std::uint64_t max_rate_per_s = 0;  // For a rate search.  0 means no limit.
     std::string backlog;
     std::string duration = "30s";
     std::string warmup;
     std::optional<std::uint32_t> repetitions;
     std::vector<std::string> expect;
 };
+
+// Returns the settings that all systems have in common.  Fails with kInvalidArgument.
+Result<Settings> bench_settings(const BenchArguments& arguments);
 
 // Returns one system for each address.  Fails with kInvalidArgument.
 Result<std::vector<SystemSpec>> bench_systems(const BenchArguments& arguments);
@@ -54,7 +60,8 @@ Result<TopicFacts> common_topic(const BenchArguments& arguments,
                                 const std::vector<TopicFacts>& clusters,
                                 std::vector<std::string>& notes);
 
-// Returns the text of the scenario.  Fails with kInvalidArgument, and names the option.
+// Returns the text of the scenario.  Fails with kInvalidArgument, and names the option.  A
+// replication factor of 0 leaves the choice to the driver.
 Result<std::string> bench_scenario_text(const BenchArguments& arguments,
                                         std::vector<SystemSpec> systems, const TopicFacts& topic);
 

@@ -10,6 +10,7 @@
 #include <set>
 
 #include "harness/cli/prover.h"
+#include "harness/cli/sweep_run.h"
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/settings.h"
 #include "harness/report/bundle.h"
@@ -175,7 +176,8 @@ Status reject_other_output(const std::filesystem::path& directory) {
     const auto has = [&](const std::filesystem::path& name) {
         return std::filesystem::exists(directory / name, ignored);
     };
-    if (directory.empty() || has("result.json") || has("manifest.json")) return {};
+    if (directory.empty() || has("result.json") || has("manifest.json") || has("sweep.json"))
+        return {};
     std::string_view what;
     std::vector<std::string> advice;
     const auto advise = [&](const char* name, std::string_view source, std::string_view step) {
@@ -299,6 +301,8 @@ ExitCode BundleCommands::Arguments::run_report(Output output) const {
         complain({Errc::kInvalidArgument, "report: a bundle directory is required"});
         return ExitCode::kUsage;
     }
+    if (is_sweep_directory(bundle))
+        return report_sweep(bundle, output == Output::kJson ? "json" : format, out, write);
     if (format == "svg" && !write && output != Output::kJson) {
         std::vector<std::string> bundles = more_bundles;
         bundles.insert(bundles.begin(), bundle);
@@ -338,7 +342,9 @@ ExitCode BundleCommands::Arguments::run_report(Output output) const {
 
 ExitCode BundleCommands::Arguments::run_verify(Output output) const {
     const bool proof = prover != nullptr && prover->is_bundle(bundle);
-    const auto found = proof ? prover->verify(bundle) : verify_bundle(bundle);
+    const auto found = is_sweep_directory(bundle) ? verify_sweep(bundle)
+                       : proof                    ? prover->verify(bundle)
+                                                  : verify_bundle(bundle);
     if (!found) {
         complain(found.error());
         return found.error().code == Errc::kNotFound ? ExitCode::kUsage : ExitCode::kFailure;

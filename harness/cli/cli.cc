@@ -17,6 +17,7 @@
 #include "harness/cli/history_command.h"
 #include "harness/cli/prover.h"
 #include "harness/cli/replay_command.h"
+#include "harness/cli/sweep_command.h"
 #include "harness/cli/tool_commands.h"
 #include "harness/driver/secrets.h"
 #include "harness/driver/settings.h"
@@ -31,6 +32,7 @@ namespace {
 constexpr const char* kExamples = R"(
 Examples:
   walrus-harness bench localhost:9092 --rate 10k,max
+  walrus-harness sweep --start walrusd --expect 'p99<50ms' --vary brokers=1,3
   walrus-harness doctor
   walrus-harness run scenarios/compare/engine-quick.toml
   walrus-harness report --format html --out page.html BUNDLE
@@ -92,12 +94,13 @@ Examples:
 
 Exit codes: 0 the host is suitable for benchmarks (possibly with warnings), 22 it is not.)";
 
-// Returns the command line as typed, with secrets masked, and words with spaces in quotes.
+// Returns the command line as typed, with secrets masked, and words that a shell would change in
+// quotes.
 std::string join_arguments(int argc, char** argv) {
     std::string line = "walrus-harness";
     for (int i = 1; i < argc; ++i) {
         const std::string word = mask_secret_argument(argv[i]);
-        line += word.find(' ') == std::string::npos ? " " + word : " '" + word + "'";
+        line += word.find_first_of(" <>*") == std::string::npos ? " " + word : " '" + word + "'";
     }
     return line;
 }
@@ -286,6 +289,7 @@ int run_command_line(int argc, char** argv, const Registry& registry, Prover* pr
     run.command_line = join_arguments(argc, argv);
     bool quiet = false;
     BenchCommand bench(app, run.command_line, quiet);
+    SweepCommand sweep(app, run.command_line, quiet);
     add_run(app, run, quiet);
     ExploreCommand explore(app, run.command_line, quiet);
     ReplayCommands replay(app, run.command_line, quiet);
@@ -321,6 +325,7 @@ int run_command_line(int argc, char** argv, const Registry& registry, Prover* pr
     const auto code = [&] {
         if (app.got_subcommand("run")) return run_command(run, registry, prover, terminal);
         if (app.got_subcommand("bench")) return bench.run(registry, terminal);
+        if (app.got_subcommand("sweep")) return sweep.run(registry, prover, terminal);
         if (app.got_subcommand("explore")) return explore.run(registry, prover, terminal);
         if (app.got_subcommand("replay") || app.got_subcommand("shrink"))
             return replay.run(registry, prover, terminal);

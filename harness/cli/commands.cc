@@ -219,8 +219,10 @@ ExitCode run_one(const RunArguments& arguments, const Scenario& scenario, const 
     SystemRandom random;
     Terminal with_lines = terminal;
     with_lines.progress_lines = !terminal.is_quiet;
+    const bool is_cell = terminal.cell_progress != nullptr;
     const auto result =
-        run_scenario(scenario, registry, *options, random, make_progress_sink(with_lines));
+        run_scenario(scenario, registry, *options, random,
+                     is_cell ? terminal.cell_progress : make_progress_sink(with_lines));
     if (terminal.progress) fmt::print(stderr, "\r\033[K");
     if (!result) {
         complain(result.error());
@@ -229,9 +231,9 @@ ExitCode run_one(const RunArguments& arguments, const Scenario& scenario, const 
     if (const Status ended = host_workers.finish(options->bundle_directory); !ended)
         complain(ended.error());
     const std::vector<Line> lines = summarise(*result);
-    if (terminal.output == Output::kJson) {
+    if (!is_cell && terminal.output == Output::kJson) {
         fmt::print("{}\n", nlohmann::json(*result).dump(1));
-    } else {
+    } else if (!is_cell) {
         fmt::print("{}", render_tables(*result, lines));
     }
     if (const Status saved = save_benchmark_files(scenario, options->bundle_directory); !saved)
@@ -239,12 +241,12 @@ ExitCode run_one(const RunArguments& arguments, const Scenario& scenario, const 
     const Status reported = write_report(options->bundle_directory);
     finished.result = *result;
     if (reported) finished.report_path = options->bundle_directory + "/report.html";
-    if (reported && terminal.output == Output::kText) {
+    if (reported && !is_cell && terminal.output == Output::kText) {
         fmt::print("report: {}\n", finished.report_path);
     }
     std::fflush(stdout);
     if (!reported) complain(reported.error());
-    complain_about(*result, options->bundle_directory);
+    if (!is_cell) complain_about(*result, options->bundle_directory);
     const ExitCode verdict = verdict_of(*result, lines);
     return reported || verdict != ExitCode::kOk ? verdict : ExitCode::kFailure;
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -12,6 +13,7 @@
 
 namespace walrus::harness {
 
+struct Progress;   // harness/runner/runner.h
 struct RunResult;  // harness/report/result.h
 
 // Results on stdout as text for people or as JSON for programs; everything else on stderr.
@@ -24,6 +26,8 @@ struct Terminal {
     bool progress = false;        // A line on standard error that is overwritten.
     bool progress_lines = false;  // If `progress` is false, a new line every few seconds.
     bool is_quiet = false;        // The user has asked for no progress.
+    // If this is set, a benchmark is one cell of a sweep.  It reports here, and prints no results.
+    std::function<void(const Progress&)> cell_progress = {};
 };
 
 struct RunArguments {

@@ -61,12 +61,15 @@ std::string_view role_name(Role role) {
 
 std::optional<double> sum_of_metric(std::string_view text, std::string_view name) {
     std::optional<double> sum;
-    const std::string start = fmt::format("\n{}", name);
-    for (std::size_t at = 0; (at = text.find(start, at)) != std::string_view::npos;) {
-        at += start.size();
-        const std::string_view rest = text.substr(at, text.find('\n', at) - at);
-        if (!rest.starts_with(' ') && !rest.starts_with('{')) continue;
-        sum = sum.value_or(0) + parse_number<double>(rest.substr(rest.rfind(' ') + 1)).value_or(0);
+    for (std::size_t at = 0; at < text.size() && (at = text.find(name, at)) != text.npos;) {
+        const bool starts_line = at == 0 || text[at - 1] == '\n';
+        std::string_view rest = text.substr(at, text.find('\n', at) - at);
+        at += rest.size() + 1;
+        rest.remove_prefix(std::min(name.size(), rest.size()));
+        if (!starts_line || (!rest.starts_with(' ') && !rest.starts_with('{'))) continue;
+        // The value follows the labels, and a timestamp can follow the value.
+        const auto words = split_words(std::string(rest.substr(rest.rfind('}') + 1)));
+        if (!words.empty()) sum = sum.value_or(0) + parse_number<double>(words[0]).value_or(0);
     }
     return sum;
 }

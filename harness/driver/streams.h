@@ -145,6 +145,9 @@ public:
     // Returns the other processes that run the clients, and starts them if necessary.  They end
     // with the calling thread.  The list is empty if the clients run in this process.
     virtual Result<std::vector<pid_t>> client_processes() = 0;
+    // Returns a page of Prometheus metrics for each broker, if the user has named the endpoints.
+    // The list is empty after a failure.
+    virtual std::vector<std::string> scrape_brokers() { return {}; }
     // Returns the end offset of each partition.
     virtual Result<std::vector<std::int64_t>> end_offsets(const TopicSet& topics) = 0;
     // Returns the group's committed offset in each partition, or -1 where it has none.  Retries for

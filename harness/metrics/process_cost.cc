@@ -103,6 +103,7 @@ ProcessTotals observe_process_totals(std::span<const pid_t> pids) {
         totals.cpu_ns +=
             cpu_ns_in_stat(read_whole_file(fmt::format("/proc/{}/stat", pid)).value_or(""));
         add_threads(pid, totals);
+        totals.resident_bytes += observe_process_memory(pid).resident_bytes;
         const std::string io = read_whole_file(fmt::format("/proc/{}/io", pid)).value_or("");
         totals.written_bytes += number_after(io, "\nwrite_bytes: ");
         totals.read_bytes += number_after(io, "\nread_bytes: ");

@@ -49,6 +49,7 @@ struct ProcessTotals {
     // can shrink unless the JVM runs with -XX:-UseDynamicNumberOfCompilerThreads.
     std::uint64_t compiler_cpu_ns = 0;
     std::map<pid_t, ThreadCpu> threads = {};  // The live threads, by their ids.
+    std::uint64_t resident_bytes = 0;         // At this moment.
 };
 
 // Returns the sum over `pids`.  A process that has ended or is not readable counts as zero.

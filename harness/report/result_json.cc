@@ -72,6 +72,8 @@ WALRUS_JSON_KEYS(BrokerCost) {
     io.optional("read_bytes", v.read_bytes);
     io.later("compiler_cpu_ns", v.compiler_cpu_ns, v.compiler_cpu_ns > 0);
     io.later("threads", v.threads, !v.threads.empty());
+    io.later("resident_bytes", v.resident_bytes, v.resident_bytes > 0);
+    io.later("scraped_brokers", v.scraped_brokers, v.scraped_brokers > 0);
 }
 
 WALRUS_JSON_KEYS(Repetition) {

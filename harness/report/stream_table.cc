@@ -8,6 +8,7 @@
 
 #include "harness/driver/in_short.h"
 #include "harness/driver/settings.h"
+#include "harness/workload/scraped_cost.h"
 
 namespace walrus::harness {
 namespace {
@@ -184,6 +185,18 @@ std::vector<std::string> stream_facts(const RunResult& result, const Table& tabl
         facts.push_back(fmt::format("Clients:    CPUs used (busiest thread), by line: {}",
                                     fmt::join(client_cpus, ", ")));
     }
+    for (const Line* line : lines) {
+        std::string cost;
+        for (const Repetition& each :
+             result.rows[line->row_index].systems[line->system_index].repetitions) {
+            if (!each.measured()) continue;
+            cost = reads_backlog(line->measure)
+                       ? describe_scraped_cost(each.read.broker, each.read.ns)
+                       : describe_scraped_cost(each.write.broker, each.write.window_ns);
+        }
+        if (!cost.empty())
+            facts.push_back(fmt::format("Brokers:    {} ({}, {})", cost, line->system, line->row));
+    }
     std::vector<std::string> threads;
     for (const Line* line : lines) {
         std::string text = busiest_thread_text(result, *line);
@@ -278,8 +291,8 @@ std::vector<std::string> stream_definitions(const std::vector<Line>& lines) {
             "group, in records.");
     }
     sentences.emplace_back(
-        "The broker columns give CPU time and disk traffic per GB of records. They are \"-\" for "
-        "remote brokers.");
+        "The broker columns give CPU time and disk traffic per GB of records. Remote brokers need "
+        "--metrics for CPU time.");
     return sentences;
 }
 

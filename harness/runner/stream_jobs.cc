@@ -106,6 +106,12 @@ Result<LoadReport> run_stream_load(System& system, const Job& job, const LoadReq
     auto evidence = (*session)->finish(phase->write);
     if (!evidence) return std::move(evidence).error();
     answer.streams = std::move(*evidence);
+    if (scenario_settings(job).contains("metrics") && phase->write.broker.cpu_ns == 0 &&
+        !phase->write.has_unconfirmed_search()) {
+        answer.warnings.emplace_back(
+            "the brokers' costs are unknown, because a metrics endpoint did not respond, a broker "
+            "restarted, or the CPU time in the metrics did not advance");
+    }
     constexpr std::uint64_t kJavaWarmUpNs = 30'000'000'000;
     if (uses_java_client(job) && !job.attachment.contains(kClientSocket) &&
         job.row.workload.warmup_ns < kJavaWarmUpNs) {

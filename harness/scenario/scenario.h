@@ -139,7 +139,9 @@ struct Row {
     std::vector<std::string> expect;  // Limits for each system's results (expectation.h).
     std::uint64_t line = 0;
     std::vector<Step> steps = {};
-    bool has_object_store = false;  // The harness starts an object store for the steps.
+    bool has_object_store = false;     // The harness starts an object store for the steps.
+    bool limits_end_to_end = false;    // kMaxRate: `p99_ns` bounds the end-to-end latency.
+    std::uint64_t max_rate_per_s = 0;  // kMaxRate: no higher rate is offered.  0 means no limit.
 
     bool operator==(const Row&) const = default;
 };

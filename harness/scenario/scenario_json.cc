@@ -122,6 +122,8 @@ WALRUS_JSON_KEYS(Row) {
     io.later("expect", v.expect, !v.expect.empty());
     io.later("steps", v.steps, !v.steps.empty());
     io.later("object_store", v.has_object_store, v.has_object_store);
+    io.later("end_to_end", v.limits_end_to_end, v.limits_end_to_end);
+    io.later("max_rate_per_s", v.max_rate_per_s, v.max_rate_per_s > 0);
 }
 
 WALRUS_JSON_KEYS(Scenario) {

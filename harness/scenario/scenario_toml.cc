@@ -155,6 +155,8 @@ void read_row(const toml::table& node, const WorkloadSweep& defaults,
     row.systems = table.texts("systems");
     row.settings = table.settings("settings");
     row.p99_ns = table.duration_ns("p99", 0);
+    row.limits_end_to_end = table.flag("end_to_end", false);
+    row.max_rate_per_s = table.count("max_rate_per_s", 0, 1, 1'000'000'000);
     row.baseline = table.text("baseline", "");
     row.baseline_row = table.text("baseline_row", "");
     row.expect = table.texts("expect");

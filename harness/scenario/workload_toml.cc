@@ -72,6 +72,10 @@ void check_load(const Row& row, TomlTable& table) {
             "p99",
             "is required (the p99 latency limit for a sustained rate), for example \"10ms\"");
     }
+    if (!searches && (row.limits_end_to_end || row.max_rate_per_s > 0))
+        table.problem("measure", "must be \"max-rate\" for end_to_end and max_rate_per_s");
+    if (row.limits_end_to_end && workload.readers == 0)
+        table.problem("end_to_end", "an end-to-end limit needs a Kafka workload with consumers");
     if (!open && row.p99_ns > 0) table.problem("p99", "needs load = \"open\"");
 }
 

@@ -41,6 +41,7 @@ struct StreamPhase {
     std::uint64_t rate_per_s = 0;   // For all producers together.  0 means as fast as possible.
     std::uint64_t max_bytes = 0;    // For all producers together.  0 means no limit.
     std::uint32_t outstanding = 0;  // For each producer.  0 means that of the workload.
+    bool scrapes_brokers = true;    // A scrape disturbs the brokers, so a search step has none.
 };
 
 // The counters are totals since the generator started.

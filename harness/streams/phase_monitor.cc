@@ -53,8 +53,11 @@ private:
         return due - std::min(due, now_.clients.consumed);
     }
 
-    PhaseMoment moment() const {
-        return {now_.at_ns, now_.clients, observe_process_totals(tools_.brokers)};
+    PhaseMoment moment(bool scrapes = true) const {
+        return {now_.at_ns, now_.clients, observe_process_totals(tools_.brokers),
+                scrapes && phase_.scrapes_brokers && tools_.brokers.empty()
+                    ? tools_.streams.scrape_brokers()
+                    : std::vector<std::string>()};
     }
 
     Activity activity() const {
@@ -96,7 +99,8 @@ private:
         if (phase_.produces && phase_.consumes && !seen_.caught_up &&
             now_.clients.consumed > seen_.begin.clients.consumed &&
             lag() <= tolerance * workload_.readers) {
-            seen_.caught_up = moment();
+            // A scrape costs the brokers CPU time, and only the cost of a backlog ends here.
+            seen_.caught_up = moment(workload_.max_bytes > 0);
         }
         return {};
     }

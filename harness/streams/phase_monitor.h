@@ -37,6 +37,7 @@ struct PhaseMoment {
     std::uint64_t at_ns = 0;
     GeneratorStatus clients;
     ProcessTotals brokers;
+    std::vector<std::string> metrics = {};  // Streams::scrape_brokers(), without local brokers.
 };
 
 struct PhaseObservation {

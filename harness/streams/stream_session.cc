@@ -9,6 +9,7 @@
 #include "harness/driver/settings.h"
 #include "harness/metrics/plain_read.h"
 #include "harness/streams/record_source.h"
+#include "harness/workload/scraped_cost.h"
 #include "harness/workload/window_limit.h"
 
 namespace walrus::harness {
@@ -24,6 +25,7 @@ constexpr std::uint64_t kMaxIntervals = 600;
 constexpr std::uint64_t kUntimedWindowNs = 86'400 * kOneSecondNs;
 
 BrokerCost cost_between(const PhaseMoment& begin, const PhaseMoment& end) {
+    if (!end.metrics.empty()) return scraped_cost_between(begin.metrics, end.metrics);
     return broker_cost_between(begin.brokers, end.brokers);
 }
 
@@ -343,6 +345,7 @@ Result<PhaseReport> StreamSession::search_max_rate() {
         StreamPhase phase = next_phase(std::min(workload_.warmup_ns, limit_ns / 4),
                                        std::min(workload_.duration_ns, limit_ns));
         phase.rate_per_s = rate_per_s;
+        phase.scrapes_brokers = confirms;
         phase.window.interval_ns = search_interval_ns(phase.window.end_ns - phase.window.begin_ns);
         const auto result = run_phase(phase);
         if (!result) return result.error();

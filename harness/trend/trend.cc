@@ -55,6 +55,7 @@ std::string key_of(const RunResult& result, const Row& row) {
                           row.workload,
                           row.p99_ns,
                           row.settings};
+    key.push_back({row.limits_end_to_end, row.max_rate_per_s});
     for (const char* fact : kMachineFacts) key.push_back(host_fact(result, fact));
     key.push_back(host_fact(result, "conditions"));
     return key.dump(-1, ' ', true, nlohmann::json::error_handler_t::replace);

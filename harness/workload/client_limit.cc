@@ -68,7 +68,8 @@ std::string saturated_client(const std::vector<ClientCost>& clients, const Broke
             return std::min(1.0, static_cast<double>(ns) / static_cast<double>(client.elapsed_ns));
         };
         // If the brokers occupy the CPUs for which the thread waits, they are the limit.
-        const bool counts_wait = client.is_remote || local_cpu_ns > brokers.cpu_ns;
+        const bool counts_wait =
+            client.is_remote || brokers.scraped_brokers > 0 || local_cpu_ns > brokers.cpu_ns;
         for (const ThreadCpu& thread : client.threads) {
             if (is_compiler_thread(thread) || share(thread.cpu_ns) < kMinWorkingThreadShare ||
                 share(thread.cpu_ns + (counts_wait ? thread.wait_ns : 0)) < kSaturatedThreadShare) {

@@ -23,7 +23,8 @@ BrokerCost broker_cost_between(const ProcessTotals& begin, const ProcessTotals& 
             .written_bytes = growth(&ProcessTotals::written_bytes),
             .read_bytes = growth(&ProcessTotals::read_bytes),
             .compiler_cpu_ns = growth(&ProcessTotals::compiler_cpu_ns),
-            .threads = std::move(threads)};
+            .threads = std::move(threads),
+            .resident_bytes = end.resident_bytes};
 }
 
 }  // namespace walrus::harness

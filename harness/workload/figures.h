@@ -39,14 +39,16 @@ struct FootprintFigures {
     std::uint64_t resident_bytes = 0;  // At the end.
 };
 
-// What the brokers' processes spent during a measurement.  It is known only for brokers on this
-// machine.
+// What the brokers' processes spent during a measurement.  It is known for brokers on this
+// machine, and in part for brokers whose metrics the harness scrapes.
 struct BrokerCost {
     std::uint64_t cpu_ns = 0;  // 0 if it is not known.
     std::uint64_t written_bytes = 0;
     std::optional<std::uint64_t> read_bytes = {};  // From storage.  Older bundles lack it.
     std::uint64_t compiler_cpu_ns = 0;    // The part of `cpu_ns` that JIT compiler threads used.
     std::vector<ThreadCpu> threads = {};  // Those that used CPU time, the busiest first.
+    std::uint64_t resident_bytes = 0;     // Of all brokers at the end, or 0 if it is not known.
+    std::uint32_t scraped_brokers = 0;    // If it is not 0, the cost comes from their metrics.
 };
 
 // Returns the cost between two observations.  It is unknown if a broker has ended meanwhile.

@@ -103,6 +103,8 @@ SearchStep judge_search_step(const PhaseReport& phase, const Row& row, std::uint
     step.lag_ns = phase.lag_ns;
     step.latency_ns = write.latency_ns;
     step.latency_ns.merge(write.after_window_ns);
+    step.is_end_to_end = row.limits_end_to_end;
+    if (step.is_end_to_end) step.latency_ns = phase.read.latency_ns;
     step.backlog = phase.backlog;
     if (!phase.read.backlog.empty())
         step.consumer_lag = phase.read.backlog.back() / std::max(1U, row.workload.readers);
@@ -124,7 +126,9 @@ std::uint64_t search_interval_ns(std::uint64_t duration_ns) {
 
 Result<PhaseReport> search_max_rate(const Row& row, std::uint64_t start_per_s,
                                     const RunSearchStep& run_step) {
-    RateSearch search({.start_per_s = start_per_s, .most_steps = kMostSearchSteps});
+    RateSearchPlan plan{.start_per_s = start_per_s, .most_steps = kMostSearchSteps};
+    if (row.max_rate_per_s > 0) plan.most_per_s = row.max_rate_per_s;
+    RateSearch search(plan);
     std::vector<SearchStep> steps;
     PhaseReport last;
     while (search.next_rate() > 0) {

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 #include <span>
 #include <utility>
 
@@ -119,6 +120,31 @@ std::string unfinished_search_text(const WriteFigures& write) {
         passed.size(), write.search.size(), format_count(low), format_count(passed.back()));
 }
 
+RateRange rate_range(const std::vector<const WriteFigures*>& searches) {
+    std::set<std::uint64_t> passed;
+    std::set<std::uint64_t> failed;
+    std::uint64_t lowest_result = ~std::uint64_t{0};
+    for (const WriteFigures* write : searches) {
+        // A search that confirmed nothing ends at the lowest rate that failed.
+        std::uint64_t result =
+            write->has_unconfirmed_search() ? lowest_result : write->sustained_rate_per_s;
+        for (const SearchStep& step : write->search) {
+            (step.sustained ? passed : failed).insert(step.rate_per_s);
+            if (!step.sustained && write->has_unconfirmed_search())
+                result = std::min(result, step.rate_per_s);
+        }
+        lowest_result = std::min(lowest_result, result);
+    }
+    RateRange range;
+    const std::uint64_t highest_passed = passed.empty() ? 0 : *passed.rbegin();
+    if (const auto above = failed.upper_bound(highest_passed); above != failed.end())
+        range.failed_per_s = *above;
+    for (const std::uint64_t rate : passed)
+        if (rate <= lowest_result && !failed.contains(rate)) range.held_per_s = rate;
+    range.is_noisy = range.held_per_s < highest_passed;
+    return range;
+}
+
 SearchStep judge_step(const StepObservation& step, std::uint64_t p99_bound_ns,
                       std::uint64_t slack) {
     SearchStep judged;
@@ -137,10 +163,13 @@ SearchStep judge_step(const StepObservation& step, std::uint64_t p99_bound_ns,
         static_cast<std::uint64_t>(std::max<std::int64_t>(0, judged.backlog_growth));
     const auto tolerated =
         std::max(slack, static_cast<std::uint64_t>(tolerated_growth(step, p99_bound_ns)));
+    const char* kind = step.is_end_to_end ? "end-to-end " : "";
     if (step.latency_ns.count() == 0) {
-        judged.reason = "no record was acknowledged";
+        judged.reason =
+            step.is_end_to_end ? "no record was consumed" : "no record was acknowledged";
     } else if (judged.p99_ns > p99_bound_ns) {
-        judged.reason = fmt::format("p99 is above the limit of {}", format_duration(p99_bound_ns));
+        judged.reason =
+            fmt::format("{}p99 is above the limit of {}", kind, format_duration(p99_bound_ns));
     } else if (growth > tolerated) {
         judged.reason = fmt::format("the backlog grew by {} records, and the limit is {}",
                                     format_count(growth), format_count(tolerated));
@@ -149,7 +178,7 @@ SearchStep judge_step(const StepObservation& step, std::uint64_t p99_bound_ns,
                                     format_count(step.consumer_lag));
     } else {
         judged.sustained = true;
-        judged.reason = fmt::format("p99 is within {}, and the backlog is steady",
+        judged.reason = fmt::format("{}p99 is within {}, and the backlog is steady", kind,
                                     format_duration(p99_bound_ns));
     }
     return judged;

@@ -58,6 +58,20 @@ private:
 // the search has a result, or if no step passed.
 std::string unfinished_search_text(const WriteFigures& write);
 
+// The rates between which the limit of a system lies.
+struct RateRange {
+    std::uint64_t held_per_s = 0;    // 0 if no rate held.
+    std::uint64_t failed_per_s = 0;  // 0 if no rate above those that passed has failed.
+    bool is_noisy = false;           // The range is wider, because steps contradict each other.
+
+    bool operator==(const RateRange&) const = default;
+};
+
+// Returns the range that one or more searches of the same load support.  A rate held if none of its
+// steps failed, and no search ended below that rate.  A rate failed if it is above every step that
+// passed.  Rates with mixed outcomes therefore lie inside the range.
+RateRange rate_range(const std::vector<const WriteFigures*>& searches);
+
 // What an open-loop step showed.
 struct StepObservation {
     std::uint64_t rate_per_s = 0;
@@ -68,6 +82,7 @@ struct StepObservation {
     std::uint64_t due_per_interval = 0;
     std::uint64_t consumer_lag = 0;  // Records per consumer group, at the end.
     std::string error = {};
+    bool is_end_to_end = false;  // `latency_ns` lasts until a consumer has received the record.
 };
 
 // Judges a step, and states the reason.  The rate is sustained if p99 is within the bound, the

@@ -84,6 +84,7 @@ private:
         if (!measured_.first_error.empty()) return std::nullopt;
         WriteFigures& write = report->write;
         write.latency_ns.merge(write.after_window_ns);
+        if (row_.limits_end_to_end) write.latency_ns = report->read.latency_ns;
         return ProbeOutcome{.records_per_s = static_cast<double>(write.records) * 1e9 /
                                              static_cast<double>(write.window_ns),
                             .p99_ns = write.latency_ns.quantile(0.99)};
@@ -134,6 +135,7 @@ void check_window_limit(const Row& row, const RunWindowProbe& run_probe, PhaseRe
         is_search ? static_cast<std::uint64_t>(kClearGain *
                                                static_cast<double>(write.sustained_rate_per_s))
                   : write.offered_rate_per_s;
+    if (row.max_rate_per_s > 0 && rate_per_s > row.max_rate_per_s) return;
     if (!can_fill_window(row.workload, write, rate_per_s) ||
         write.service_ns.quantile(0.5) > kMaxProbedServiceNs) {
         return;
