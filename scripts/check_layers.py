@@ -136,8 +136,9 @@ WORDS = (
         re.compile(r"\b(?:secure_)?getenv\b"),
         "pass an option; only main.cc files and Options::from_environment() read the environment",
         # Kafka's EnvVarConfigProvider reads the variables that a user's properties file names.
+        # A profiled JVM keeps the user's JAVA_TOOL_OPTIONS.
         allowed=(*MAINS, "walrus/wal/options.cc", "walrus/testing/seed.*", CLOCK_LIBRARY,
-                 "compare/kafka/properties/config_providers.cc"),
+                 "compare/kafka/properties/config_providers.cc", "harness/profile/java_frames.cc"),
     ),
     Word(
         "disk",

@@ -112,6 +112,12 @@ if $with_harness; then
         valgrind
         strace
     )
+    # perf, for --profile.
+    if [[ -n $(os_field UBUNTU_CODENAME) ]]; then
+        packages+=(linux-tools-generic)
+    else
+        packages+=(linux-perf)
+    fi
 else
     packages+=(kcat) # The quickstart produces with it.
 fi

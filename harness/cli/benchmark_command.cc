@@ -240,6 +240,9 @@ BenchCommand::BenchCommand(CLI::App& app, std::string command_line, bool& quiet)
     bench.add_option("--save", save_, "Also save the benchmark as a scenario file for 'run'");
     bench.add_option("--out", run_.out,
                      "Directory for the result bundle (default: bundles/<date>-bench-<seed>)");
+    bench.add_flag("--profile", run_.profile,
+                   "Record the clients in an extra round with perf, and add flame graphs to the "
+                   "report");
     add_worker_options(bench, run_);
     bench.add_flag("--quiet", quiet, "Do not show progress");
 }

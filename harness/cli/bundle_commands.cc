@@ -13,6 +13,7 @@
 #include "harness/cli/sweep_run.h"
 #include "harness/driver/file_descriptor.h"
 #include "harness/driver/settings.h"
+#include "harness/profile/profile_report.h"
 #include "harness/report/bundle.h"
 #include "harness/report/charts.h"
 #include "harness/report/comparison/compare.h"
@@ -115,10 +116,12 @@ Status deliver(const std::vector<ExportFile>& files, const std::string& out) {
     return {};
 }
 
-std::vector<ExportFile> render(const std::string& format, const RunResult& result) {
+std::vector<ExportFile> render(const std::string& format, const RunResult& result,
+                               const ReportAppendix& profiles) {
     const std::vector<Line> lines = summarise(result);
     for (const TextFormat& text : kTextFormats) {
-        if (format == text.name) return {{"report", text.render(result, lines)}};
+        if (format == text.name)
+            return {{"report", profiles.added_to(text.render(result, lines), format)}};
     }
     for (const ExportFormat known : kExportFormats) {
         if (format == export_name(known)) return export_result(known, result, lines);
@@ -328,12 +331,16 @@ ExitCode BundleCommands::Arguments::run_report(Output output) const {
         complain(result.error());
         return result.error().code == Errc::kNotFound ? ExitCode::kUsage : ExitCode::kFailure;
     }
+    const auto profiles = read_profile_appendix(bundle);
     Status status;
-    if (write) {
-        status = write_report(bundle);
+    if (!profiles) {
+        status = profiles.error();
+    } else if (write) {
+        status = write_report(bundle, *profiles);
         if (status) fmt::print("{}/report.html\n", bundle);
     } else {
-        status = deliver(render(output == Output::kJson ? "json" : format, *result), out);
+        status =
+            deliver(render(output == Output::kJson ? "json" : format, *result, *profiles), out);
     }
     if (status) return ExitCode::kOk;
     complain(status.error());
@@ -342,9 +349,11 @@ ExitCode BundleCommands::Arguments::run_report(Output output) const {
 
 ExitCode BundleCommands::Arguments::run_verify(Output output) const {
     const bool proof = prover != nullptr && prover->is_bundle(bundle);
-    const auto found = is_sweep_directory(bundle) ? verify_sweep(bundle)
-                       : proof                    ? prover->verify(bundle)
-                                                  : verify_bundle(bundle);
+    const auto profiles = read_profile_appendix(bundle);
+    auto found = is_sweep_directory(bundle) ? verify_sweep(bundle)
+                 : proof                    ? prover->verify(bundle)
+                         : verify_bundle(bundle, profiles.value_or(ReportAppendix()));
+    if (found && !profiles) found->problems.push_back(profiles.error().message);
     if (!found) {
         complain(found.error());
         return found.error().code == Errc::kNotFound ? ExitCode::kUsage : ExitCode::kFailure;

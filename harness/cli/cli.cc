@@ -60,6 +60,7 @@ Examples:
   walrus-harness run --out /tmp/bundle --repetitions 11 --seed 7 FILE.toml
   walrus-harness run --data /mnt/disk/scratch --require FILE.toml
   walrus-harness -o json run --no-gate --quick FILE.toml >result.json
+  walrus-harness run --profile scenarios/compare/system-quick.toml
   walrus-harness run --jobs 6 scenarios/suites/quick.toml
   walrus-harness run scenarios/drivers/power-loss.toml --driver-file my-system.toml
   walrus-harness run workload.yaml --driver-file kafka-throughput.yaml --address broker:9092
@@ -212,6 +213,9 @@ CLI::App* add_run(CLI::App& app, RunArguments& arguments, bool& quiet) {
     run->add_flag("--keep-data", arguments.keep_data,
                   "Keep the local data directories of failed repetitions");
     add_kafka_workload_options(*run, arguments);
+    run->add_flag("--profile", arguments.profile,
+                  "Record an extra round with perf, and add flame graphs to the report")
+        ->excludes("--hosts");
     run->add_flag("--quiet", quiet, "Do not show the progress line");
     return run;
 }

@@ -25,6 +25,8 @@
 #include "harness/driver/settings.h"
 #include "harness/gate/gate_row.h"
 #include "harness/metrics/paced_clock.h"
+#include "harness/profile/profile_report.h"
+#include "harness/profile/recorder.h"
 #include "harness/report/bundle.h"
 #include "harness/report/expectations.h"
 #include "harness/report/result_json.h"
@@ -129,9 +131,9 @@ void complain_about(const RunResult& result, const std::string& bundle) {
         return;
     }
     fmt::print(stderr,
-               "walrus-harness: interrupted by signal {} ({}): the results so far are in {}, "
-               "marked incomplete\n",
-               noted_signal(), ::sigdescr_np(noted_signal()), bundle);
+               "walrus-harness: interrupted by signal {} ({}): the results so far are in {}{}\n",
+               noted_signal(), ::sigdescr_np(noted_signal()), bundle,
+               result.complete ? "" : ", marked incomplete");
 }
 
 // Leaves `value_ns` alone when `text` is empty.
@@ -155,6 +157,7 @@ Result<RunOptions> options_of(const RunArguments& arguments, const std::string& 
     options.hosts_file = arguments.hosts_file;
     options.quick = arguments.quick;
     options.keep_data = arguments.keep_data;
+    options.profile = arguments.profile;
     options.gate.enabled = !arguments.no_gate;
     options.gate.keep_disturbed = arguments.keep_disturbed;
     std::uint64_t child_timeout_ns = options.child_slack_ms * 1'000'000;
@@ -206,7 +209,8 @@ ExitCode run_one(const RunArguments& arguments, const Scenario& scenario, const 
     if (prover != nullptr) options->make_testbed = prover->testbed_factory();
     const std::string& data = options->data_directory;
     HostWorkers host_workers;
-    Status fits = host_workers.start(*options);
+    Status fits = arguments.profile ? check_perf() : Status();
+    if (fits) fits = host_workers.start(*options);
     if (fits) {
         fits = check_capacity(scenario,
                               machine_capacity(data.empty() ? options->bundle_directory : data,
@@ -231,20 +235,23 @@ ExitCode run_one(const RunArguments& arguments, const Scenario& scenario, const 
     if (const Status ended = host_workers.finish(options->bundle_directory); !ended)
         complain(ended.error());
     const std::vector<Line> lines = summarise(*result);
+    const auto profiles = load_profiles(options->bundle_directory).value_or(std::vector<Profile>());
+    const ReportAppendix appendix = profile_appendix(profiles);
     if (!is_cell && terminal.output == Output::kJson) {
         fmt::print("{}\n", nlohmann::json(*result).dump(1));
     } else if (!is_cell) {
-        fmt::print("{}", render_tables(*result, lines));
+        fmt::print("{}{}", render_tables(*result, lines), appendix.text);
     }
     if (const Status saved = save_benchmark_files(scenario, options->bundle_directory); !saved)
         complain(saved.error());
-    const Status reported = write_report(options->bundle_directory);
+    Status reported = write_report(options->bundle_directory, appendix);
     finished.result = *result;
     if (reported) finished.report_path = options->bundle_directory + "/report.html";
     if (reported && !is_cell && terminal.output == Output::kText) {
         fmt::print("report: {}\n", finished.report_path);
     }
     std::fflush(stdout);
+    if (reported && noted_signal() == 0) reported = check_all_recorded(profiles);
     if (!reported) complain(reported.error());
     if (!is_cell) complain_about(*result, options->bundle_directory);
     const ExitCode verdict = verdict_of(*result, lines);
@@ -296,11 +303,12 @@ Result<Task> load_task(const RunArguments& arguments, const std::string& path, D
                          replace_systems_with(std::exchange(omb.driver_file, "")));
     }
     if (omb != OmbOptions{} || arguments.scale_down > 1 || !arguments.workers.empty() ||
-        !arguments.rows.empty()) {
-        return Error{Errc::kInvalidArgument,
-                     path +
-                         ": the options for OpenMessaging workloads, --row, --scale-down and "
-                         "--workers do not apply to a fault injection scenario"};
+        !arguments.rows.empty() || arguments.profile) {
+        return Error{
+            Errc::kInvalidArgument,
+            path +
+                ": the options for OpenMessaging workloads, --profile, --row, --scale-down and "
+                "--workers do not apply to a fault injection scenario"};
     }
     auto proof = load_resilience(path, overrides);
     if (!proof) return std::move(proof).error();

@@ -43,6 +43,7 @@ struct RunArguments {
     bool keep_data = false;
     bool no_gate = false;
     bool keep_disturbed = false;
+    bool profile = false;
     // "30s"; "" = the runner's own.
     std::string gate_wait;
     std::string gate_budget;

@@ -19,11 +19,13 @@
 #include "harness/gate/command/command_gate.h"
 #include "harness/gate/gate_run.h"
 #include "harness/gate/gate_words.h"
+#include "harness/gate/profiling/gate_profile.h"
 #include "harness/gate/revisions/accept_commit.h"
 #include "harness/gate/revisions/anchor.h"
 #include "harness/gate/revisions/bisect_run.h"
 #include "harness/gate/sides/side_environment.h"
 #include "harness/metrics/paced_clock.h"
+#include "harness/profile/recorder.h"
 #include "harness/runner/child_process.h"
 
 namespace walrus::harness {
@@ -125,6 +127,7 @@ struct GateCommand::Arguments {
     std::vector<std::string> commands;
     std::string format = "time";
     bool quiet = false;
+    bool profile = false;
     GateOptions options;
 
     Result<GateSubject> subject() const;
@@ -340,6 +343,10 @@ GateCommand::GateCommand(CLI::App& app, std::string command_line)
     gate->add_option(
         "--build", a.build.command,
         "Shell command that builds a commit, run in its source directory (default: build Walrus)");
+    gate->add_flag("--profile", a.profile,
+                   "After the verdict, record both builds with perf and show the functions that "
+                   "grew")
+        ->excludes("--bisect", "--accept");
     gate->add_flag("--quiet", a.quiet, "Do not print progress");
 }
 
@@ -351,6 +358,10 @@ ExitCode GateCommand::run(const Registry& registry, const Terminal& terminal) {
     if (const Status finished = a.finish(); !finished) {
         complain(finished.error());
         return ExitCode::kUsage;
+    }
+    if (const Status usable = a.profile ? check_perf() : Status(); !usable) {
+        complain(usable.error());
+        return ExitCode::kSetupFailed;
     }
     if (!a.quiet) {
         a.options.on_progress = [](const std::string& line) { fmt::print(stderr, "{}\n", line); };
@@ -371,11 +382,15 @@ ExitCode GateCommand::run(const Registry& registry, const Terminal& terminal) {
         return result.error().code == Errc::kInvalidArgument ? ExitCode::kUsage
                                                              : ExitCode::kSetupFailed;
     }
+    const GateProfile profile =
+        a.profile ? GateProfile::take(*subject, a.commands, output_formats().at(a.format), registry,
+                                      a.options, *result)
+                  : GateProfile();
     if (terminal.output == Output::kJson) {
-        fmt::print("{}\n", gate_json(*result).dump(1));
+        fmt::print("{}\n", profile.added_to(gate_json(*result)).dump(1));
     } else {
-        fmt::print("{}\nWritten to {}: comment.md, gate.json, junit.xml\n", gate_text(*result),
-                   a.options.out);
+        fmt::print("{}\nWritten to {}: comment.md, gate.json, junit.xml\n",
+                   gate_text(*result) + profile.text(), a.options.out);
         if (!result->head.commit.empty() && !acceptances(*result).empty()) {
             fmt::print("If the regression is intended: walrus-harness gate --accept REASON {}\n",
                        a.options.out);

@@ -11,13 +11,14 @@ walrus_room(harness_gate COLD
           command/command_gate.h command/benchmark_figure.h command/benchmark_selection.h
           reading.h gated_limit.h sides/side_environment.h thresholds.h revisions/anchor.h
           revisions/accept_commit.h revisions/bisect_run.h revisions/repository.h gate_words.h
+          profiling/gate_profile.h
   SOURCES accept.cc build.cc calibration.cc calibration_file.cc counter.cc counts.cc decision.cc
           engine_program.cc gate_result.cc gate_row.cc gate_run.cc gate_text.cc gate_words.cc
           meter.cc session.cc side.cc signed_rank.cc command/benchmark_output.cc
           command/command_gate.cc command/command_meter.cc command/benchmark_presence.cc
           command/embedded_json.cc command/benchmark_figure.cc command/benchmark_selection.cc
           command/tool_results.cc command/go_results.cc command/jmh_results.cc
-          command/stored_results.cc
+          command/stored_results.cc profiling/gate_profile.cc
           ${CMAKE_CURRENT_BINARY_DIR}/engine_load.cc reading.cc gated_limit.cc
           sides/file_origin.cc sides/file_trace.cc sides/file_use.cc sides/side_audit.cc
           side_check.cc sides/side_environment.cc sides/side_trees.cc thresholds.cc

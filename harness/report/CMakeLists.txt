@@ -6,7 +6,7 @@ configure_file(schema.cc.in schema.cc @ONLY)
 
 walrus_room(harness_report COLD
   HEADERS bundle.h chart_common.h charts.h comparison/compare.h escape.h expectations.h
-          exports/exports.h figures.h
+          exports/exports.h figures.h appendix.h
           html.h page_parts.h result.h result_json.h schema.h summary.h svg.h
           table_model.h tables.h run_summary.h client_bound.h wording.h
   SOURCES bundle.cc charts/chart_common.cc charts/dot_charts.cc charts/latency_chart.cc

@@ -88,7 +88,7 @@ class Verifier {
 public:
     explicit Verifier(const std::string& directory) : directory_(directory) {}
 
-    Result<Verification> run() {
+    Result<Verification> run(const ReportAppendix& appendix) {
         const auto text = read_whole_file(directory_ + "/" + kResult);
         if (!text) return text.error();
         WALRUS_RETURN_IF_ERROR(check_manifest());
@@ -101,8 +101,8 @@ public:
         check_scenario(json::parse(*text).at("scenario"));
         const std::vector<Line> lines = summarise(*result);
         check_figures(figures_json(*result, found_.is_older ? summarise_as_then(*result) : lines));
-        verify_pages(directory_, render_markdown(*result, lines), render_html(*result, lines),
-                     found_);
+        verify_pages(directory_, render_markdown(*result, lines) + appendix.markdown,
+                     appendix.added_to_page(render_html(*result, lines)), found_);
         return found_;
     }
 
@@ -272,15 +272,17 @@ Result<RunResult> read_bundle(const std::string& bundle_directory) {
     return result;
 }
 
-Status write_report(const std::string& bundle_directory) {
+Status write_report(const std::string& bundle_directory, const ReportAppendix& appendix) {
     const auto result = read_bundle(bundle_directory);
     if (!result) return result.error();
     const std::vector<Line> lines = summarise(*result);
     const std::string base = bundle_directory + "/";
     WALRUS_RETURN_IF_ERROR(
         write_whole_file(base + kFigures, figures_json(*result, lines).dump(1) + "\n"));
-    WALRUS_RETURN_IF_ERROR(write_whole_file(base + kMarkdown, render_markdown(*result, lines)));
-    WALRUS_RETURN_IF_ERROR(write_whole_file(base + kPage, render_html(*result, lines)));
+    WALRUS_RETURN_IF_ERROR(
+        write_whole_file(base + kMarkdown, render_markdown(*result, lines) + appendix.markdown));
+    WALRUS_RETURN_IF_ERROR(
+        write_whole_file(base + kPage, appendix.added_to_page(render_html(*result, lines))));
     return write_manifest(bundle_directory);
 }
 
@@ -313,8 +315,9 @@ Result<Verification> verify_manifest(const std::string& bundle_directory) {
     return Verifier(bundle_directory).run_manifest();
 }
 
-Result<Verification> verify_bundle(const std::string& bundle_directory) {
-    return Verifier(bundle_directory).run();
+Result<Verification> verify_bundle(const std::string& bundle_directory,
+                                   const ReportAppendix& appendix) {
+    return Verifier(bundle_directory).run(appendix);
 }
 
 }  // namespace walrus::harness

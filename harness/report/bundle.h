@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "harness/report/appendix.h"
 #include "harness/report/result.h"
 
 namespace walrus::harness {
@@ -21,7 +22,7 @@ Result<RunResult> read_bundle(const std::string& bundle_directory);
 
 // Computes everything that result.json implies and writes it beside it, then the manifest.  Files
 // of an earlier report are replaced.
-Status write_report(const std::string& bundle_directory);
+Status write_report(const std::string& bundle_directory, const ReportAppendix& appendix = {});
 
 struct Verification {
     std::vector<std::string> problems;  // Each names its file and place.
@@ -36,7 +37,8 @@ struct Verification {
 // Hashes every file, looks for contradictions among the raw figures, computes everything else
 // again and compares.  Hashes and computation are independent: a manifest made anew does not hide
 // figures that do not follow from the raw ones.  An error means that nothing could be verified.
-Result<Verification> verify_bundle(const std::string& bundle_directory);
+Result<Verification> verify_bundle(const std::string& bundle_directory,
+                                   const ReportAppendix& appendix = {});
 
 // For bundles of other kinds, which compute their figures themselves: the manifest alone.
 Status write_manifest(const std::string& bundle_directory);

@@ -18,6 +18,7 @@
 #include "harness/metrics/plain_read.h"
 #include "harness/runner/child_process.h"
 #include "harness/runner/job.h"
+#include "harness/runner/profiled_window.h"
 #include "harness/runner/stream_jobs.h"
 #include "harness/steps/step_runner.h"
 #include "harness/workload/load.h"
@@ -86,11 +87,13 @@ Status do_write(const Registry& registry, const Job& job, RowObjectStore* object
     if (job.row.measure == Measure::kMaxRate && !job.row.workload.stream.enabled())
         note_signals_instead_of_dying();
     if (!job.row.steps.empty()) raise_open_file_limit();
-    auto load = !job.row.steps.empty()
-                    ? run_steps(*system, object_store, request, clock, send_progress)
-                : job.row.workload.stream.enabled()
-                    ? run_stream_load(*system, job, request, send_progress, answer)
-                    : run_load(*system, request, clock);
+    auto load = run_profiled_load(job, *system, [&] {
+        return !job.row.steps.empty()
+                   ? run_steps(*system, object_store, request, clock, send_progress)
+               : job.row.workload.stream.enabled()
+                   ? run_stream_load(*system, job, request, send_progress, answer)
+                   : run_load(*system, request, clock);
+    });
     WALRUS_RETURN_IF_ERROR(system->check_client());
     if (!load) return std::move(load).error();
     WriteFigures& figures = answer.write;
@@ -159,13 +162,17 @@ Status do_read_back(const Registry& registry, const Job& job, Answer& answer,
     const BlockDevice device = BlockDevice::under(job.directory);
     const Activity before = observe_activity(device);
     const std::uint64_t begin_ns = clock.monotonic_ns();
-    auto opened = open_system(registry, job);
-    if (!opened) return std::move(opened).error();
-    system = std::move(*opened);
+    WALRUS_RETURN_IF_ERROR(run_profiled_read(job, Measure::kRestart, system, [&]() -> Status {
+        auto opened = open_system(registry, job);
+        if (!opened) return std::move(opened).error();
+        system = std::move(*opened);
+        return {};
+    }));
     figures.open_ns = clock.monotonic_ns() - begin_ns;
     if (measures_scan) {
         drop_cached_files(job.directory);
-        WALRUS_RETURN_IF_ERROR(scan(*system, job, figures));
+        WALRUS_RETURN_IF_ERROR(run_profiled_read(job, Measure::kScan, system,
+                                                 [&] { return scan(*system, job, figures); }));
     }
     figures.activity = activity_between(before, observe_activity(device));
     if (measures_scan && !job.plain_reads_first) {

@@ -48,6 +48,7 @@ WALRUS_JSON_KEYS(Job) {
     io("warm_up_rows", v.warm_up_rows);
     io("seed", v.seed);
     io("run_id", v.run_id);
+    io("recorder", v.recorder);
     io("slower_percent", v.slower_percent);
     io("journal", v.journal);
     io("plain_reads_first", v.plain_reads_first);

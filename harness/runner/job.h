@@ -73,6 +73,7 @@ struct Job {
     ProofOrder proof;
     Workers workers;
     std::string hosts_file;         // If it is set, the job starts its nodes on those hosts.
+    std::string recorder;           // The directory of the Recorder that profiles the job, or "".
     std::vector<NodePlace> places;  // On a testbed.  The child gets no functions of a place.
     StreamEvidence streams;         // kReadBack of a Kafka workload; its journal is in `journal`.
 };

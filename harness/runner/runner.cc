@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <cstring>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <utility>
 
 #include "harness/driver/external_cluster.h"
@@ -21,6 +22,7 @@
 #include "harness/report/result_json.h"
 #include "harness/report/summary.h"
 #include "harness/runner/child_process.h"
+#include "harness/runner/profiled_round.h"
 #include "harness/runner/repetition.h"
 #include "harness/runner/run_identity.h"
 #include "harness/runner/warnings.h"
@@ -97,11 +99,8 @@ public:
           workspace_(workspace),
           probe_(workspace.device()),
           gate_(options_.gate, probe_, machine_clock(), [] { return noted_signal() != 0; }),
-          taker_(registry_, workspace, ChildJobs(options_.executable),
-                 {.child_slack_ms = options_.child_slack_ms,
-                  .keep_data = options_.keep_data,
-                  .progress = [this](const std::string& live) { report_progress("", live); },
-                  .rows = scenario_.rows}) {}
+          taker_(std::in_place, registry_, workspace, ChildJobs(options_.executable),
+                 taker_options()) {}
 
     Result<RunResult> run(const std::string& uuid) {
         WALRUS_RETURN_IF_ERROR(prepare(uuid));
@@ -114,11 +113,44 @@ public:
         if (!status) result_.notes.push_back(status.error().message);
         close();
         WALRUS_RETURN_IF_ERROR(write_result());
+        const Status profiled = options_.profile && status ? run_profiled_round() : Status();
         WALRUS_RETURN_IF_ERROR(secrets_.mask_files(workspace_.bundle() + "/logs"));
+        WALRUS_RETURN_IF_ERROR(profiled);
         return std::move(result_);
     }
 
 private:
+    TakerOptions taker_options() {
+        return {.child_slack_ms = options_.child_slack_ms,
+                .keep_data = options_.keep_data,
+                .progress = [this](const std::string& live) { report_progress("", live); },
+                .rows = scenario_.rows};
+    }
+
+    // Records the profiles and saves them in the bundle.  result.json is final before it begins.
+    Status run_profiled_round() {
+        taker_.reset();  // Its kept servers were started without the options for profiling.
+        progress_.round = scenario_.repetitions;
+        progress_.attempt = 0;
+        std::uint32_t done = progress_.done;
+        const auto on_begin = [&](const std::string& what) {
+            progress_.done = done++;
+            progress_.what = "profiling " + what;
+            report_progress("");
+        };
+        std::vector<Profile> profiles = take_profiled_round({.scenario = scenario_,
+                                                             .measured = result_,
+                                                             .registry = registry_,
+                                                             .workspace = workspace_,
+                                                             .jobs = ChildJobs(options_.executable),
+                                                             .options = taker_options(),
+                                                             .workers = options_.workers,
+                                                             .random = random_,
+                                                             .on_begin = on_begin});
+        for (Profile& profile : profiles) profile.error = secrets_.mask(profile.error);
+        return save_profiles(workspace_.bundle(), profiles);
+    }
+
     Status prepare(const std::string& uuid) {
         result_.uuid = uuid;
         result_.started_at = utc_now();
@@ -179,7 +211,7 @@ private:
             system.system = name;
             if (driver) system.level = (*driver)->describe().level;
             if (!present) system.skipped = present.error().message;
-            if (present) progress_.total += scenario_.repetitions;
+            if (present) progress_.total += scenario_.repetitions + (options_.profile ? 1 : 0);
         }
     }
 
@@ -214,7 +246,7 @@ private:
     }
 
     Result<FloorResult> measure_floor(std::uint64_t duration_ns) {
-        auto floor = taker_.measure_floor(duration_ns);
+        auto floor = taker_->measure_floor(duration_ns);
         if (noted_signal() != 0) return interrupted();
         if (!floor) return floor;
         result_.floor.overwrite_ns.merge(floor->overwrite_ns);
@@ -252,7 +284,7 @@ private:
     }
 
     Status attempt(const Row& row, const std::string& system, Repetition& repetition) {
-        const double ceiling_per_s = row.steps.empty() ? taker_.ceiling_per_s(row.workload) : 0;
+        const double ceiling_per_s = row.steps.empty() ? taker_->ceiling_per_s(row.workload) : 0;
         if (is_synced(row.durability) && !is_all_external()) {
             auto floor = measure_floor(kShortFloorNs);
             if (!floor) return std::move(floor).error();
@@ -269,7 +301,7 @@ private:
         std::string label =
             fmt::format("r{}-{}", repetition.round, as_file_name(row.name + "-" + system));
         if (repetition.attempt > 0) label += fmt::format("-again{}", repetition.attempt);
-        taker_.take(std::move(job), label, repetition);
+        taker_->take(std::move(job), label, repetition);
         if (const Testbed* testbed = workspace_.testbed())
             WALRUS_RETURN_IF_ERROR(testbed->check_alive());
         keep_measured_part(row, repetition);
@@ -329,7 +361,7 @@ private:
     const Workspace& workspace_;
     MachineProbe probe_;
     QuietGate gate_;
-    RepetitionTaker taker_;
+    std::optional<RepetitionTaker> taker_;  // Of the measured rounds.
     const SecretValues secrets_ = secrets_of(scenario_);
     RunResult result_;
     Progress progress_;

@@ -7,6 +7,7 @@
 //     it is killed (or stopped); child 2 opens what is left, reads everything, checks it;
 //     the directory is deleted, and the device is waited for until it is idle;
 //     a repetition that other work disturbed is rejected and taken again (gate.h).
+//   with RunOptions::profile, one more round that only perf records (profiled_round.h).
 #pragma once
 
 #include <cstdint>
@@ -31,6 +32,7 @@ struct RunOptions {
     std::string command_line;
     bool quick = false;
     bool keep_data = false;  // Of repetitions that failed.
+    bool profile = false;    // An extra round is recorded with perf, after the measured ones.
     GateLimits gate;
     std::uint64_t child_slack_ms = 120'000;  // What a child may take beyond its planned time.
     Workers workers;

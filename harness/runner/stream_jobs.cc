@@ -128,7 +128,8 @@ Result<LoadReport> run_stream_load(System& system, const Job& job, const LoadReq
     return LoadReport{.write = std::move(phase->write),
                       .read = std::move(phase->read),
                       .journal = std::exchange(answer.streams.journal, {}),
-                      .first_error = std::move(phase->first_error)};
+                      .first_error = std::move(phase->first_error),
+                      .begin_ns = phase->begin_ns};
 }
 
 void warm_up(const Registry& registry, Job job, System& system, const LiveProgress& progress) {

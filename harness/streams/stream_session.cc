@@ -136,6 +136,7 @@ struct StreamSession::PhaseResult {
         report.read = read_figures(request.row.workload.readers);
         report.lag_ns = tally.send_lag_ns;
         report.first_error = seen.error;
+        report.begin_ns = phase.window.begin_ns;
         auto acknowledged = static_cast<double>(tally.acknowledged_before);
         std::uint64_t elapsed_ns = phase.window.begin_ns - phase.start_ns;
         for (const std::uint64_t records : report.write.series) {

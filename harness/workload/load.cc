@@ -164,7 +164,8 @@ Result<LoadReport> run_load(System& system, const LoadRequest& request, PacedClo
     return LoadReport{.write = std::move(phase->write),
                       .read = std::move(phase->read),
                       .journal = (*session)->journal(),
-                      .first_error = std::move(phase->first_error)};
+                      .first_error = std::move(phase->first_error),
+                      .begin_ns = phase->begin_ns};
 }
 
 Result<std::unique_ptr<LoadSession>> begin_turns(System& system, const LoadRequest& request,

@@ -36,7 +36,8 @@ struct LoadReport {
     WriteFigures write;  // Without what only the caller knows: open_ns, configuration, counters.
     ReadFigures read;    // Empty when the row has no readers.
     Journal journal;
-    std::string first_error;  // Of any writer or reader; "" when all went well.
+    std::string first_error;     // Of any writer or reader; "" when all went well.
+    std::uint64_t begin_ns = 0;  // When the measurement window began, or 0.
 };
 
 // Makes the topics, runs writers and readers as the row's measure asks, merges what they saw.  An

@@ -325,6 +325,7 @@ Result<PhaseReport> LoadSession::run(const PhasePlan& phase) {
         acked_before += static_cast<std::uint64_t>(warmed_up * share_read(phase.workload));
     }
     readers->collect(phase, window, acked_before, report);
+    report.begin_ns = window.begin_ns;
     return report;
 }
 

@@ -49,6 +49,7 @@ struct PhaseReport {
     std::uint64_t lag_ns = 0;           // Open loop: of the writer that was latest at the end.
     std::vector<std::int64_t> backlog;  // Open loop: records due and not acked, by interval's end.
     std::string first_error;            // Of any writer or reader; "" when all went well.
+    std::uint64_t begin_ns = 0;         // When the window began.
 };
 
 // run() is called by one thread; it starts and joins a thread per writer and reader.
