@@ -78,6 +78,7 @@ if(WALRUS_BUILD_TESTS)
     WALRUS_HARNESS_PATH=$<TARGET_FILE:walrus-harness>)
 
   walrus_harness_script_test(harness.schema report/schema_test.py ${PROJECT_SOURCE_DIR})
+  walrus_harness_script_test(harness.limits report/limits/limits_test.py)
   walrus_harness_script_test(harness.page report/browser_test.py
                              ${CMAKE_CURRENT_BINARY_DIR}/report/released/2026-11-23-engine-quick)
   walrus_harness_script_test(harness.scenario_files cli/scenario_files_test.py

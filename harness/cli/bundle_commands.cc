@@ -68,9 +68,9 @@ constexpr TextFormat kTextFormats[] = {
      [](const RunResult& result, const std::vector<Line>& lines) {
          return figures_json(result, lines).dump(1) + "\n";
      }},
-    {"json", "the raw result",
-     [](const RunResult& result, const std::vector<Line>&) {
-         return nlohmann::json(result).dump(1) + "\n";
+    {"json", "the raw result, and what limited each measurement",
+     [](const RunResult& result, const std::vector<Line>& lines) {
+         return result_with_limits(result, lines).dump(1) + "\n";
      }},
 };
 

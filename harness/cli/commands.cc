@@ -29,7 +29,7 @@
 #include "harness/profile/recorder.h"
 #include "harness/report/bundle.h"
 #include "harness/report/expectations.h"
-#include "harness/report/result_json.h"
+#include "harness/report/figures.h"
 #include "harness/report/run_summary.h"
 #include "harness/report/summary.h"
 #include "harness/report/tables.h"
@@ -238,7 +238,7 @@ ExitCode run_one(const RunArguments& arguments, const Scenario& scenario, const 
     const auto profiles = load_profiles(options->bundle_directory).value_or(std::vector<Profile>());
     const ReportAppendix appendix = profile_appendix(profiles);
     if (!is_cell && terminal.output == Output::kJson) {
-        fmt::print("{}\n", nlohmann::json(*result).dump(1));
+        fmt::print("{}\n", result_with_limits(*result, lines).dump(1));
     } else if (!is_cell) {
         fmt::print("{}{}", render_tables(*result, lines), appendix.text);
     }

@@ -30,7 +30,10 @@ DeviceCounters DeviceCounters::operator-(const DeviceCounters& earlier) const {
             .writes = writes - earlier.writes,
             .written_bytes = written_bytes - earlier.written_bytes,
             .discards = discards - earlier.discards,
-            .flushes = flushes - earlier.flushes};
+            .flushes = flushes - earlier.flushes,
+            // The kernel prints these two with 32 bits.
+            .active_ms = static_cast<std::uint32_t>(active_ms - earlier.active_ms),
+            .request_ms = static_cast<std::uint32_t>(request_ms - earlier.request_ms)};
 }
 
 BlockDevice BlockDevice::under(const std::string& directory) {
@@ -61,7 +64,9 @@ DeviceCounters BlockDevice::counters() const {
             .writes = field[4],
             .written_bytes = field[6] * kSectorBytes,
             .discards = field[11],
-            .flushes = field[15]};
+            .flushes = field[15],
+            .active_ms = field[9],
+            .request_ms = field[10]};
 }
 
 std::uint64_t BlockDevice::in_flight() const {

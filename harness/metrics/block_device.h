@@ -1,6 +1,7 @@
 // BlockDevice: what the kernel counts for the device under a directory.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 
@@ -15,8 +16,13 @@ struct DeviceCounters {
     std::uint64_t writes = 0;
     std::uint64_t written_bytes = 0;
     std::uint64_t discards = 0;
-    std::uint64_t flushes = 0;  // Cache flushes the device was told to do (field 16).
+    std::uint64_t flushes = 0;     // Cache flushes the device was told to do (field 16).
+    std::uint64_t active_ms = 0;   // The time with a request in flight (field 10).
+    std::uint64_t request_ms = 0;  // The sum of the durations of all requests (field 11).
 
+    // Returns the time with a request in flight.  Some kernels count a whole clock tick as active
+    // for the shortest request, so the requests' durations bound it.
+    std::uint64_t busy_ns() const { return std::min(active_ms, request_ms) * 1'000'000; }
     DeviceCounters operator-(const DeviceCounters& earlier) const;
 };
 

@@ -7,11 +7,13 @@
 #include <ctime>
 #include <filesystem>
 #include <fstream>
+#include <functional>
 #include <sstream>
 #include <string>
 #include <system_error>
 
 #include "harness/driver/file_descriptor.h"
+#include "harness/metrics/busy_polling.h"
 #include "harness/metrics/process_times.h"
 #include "walrus/base/text.h"
 
@@ -40,27 +42,42 @@ std::uint64_t cpu_ns_in_stat(const std::string& stat) {
     return 1000 * parse_stat(stat).value_or(ProcessTimes{}).cpu_us;
 }
 
-// Adds the live threads of a process, and the CPU time of HotSpot's compiler threads.
+// Adds a live thread from its directory in /proc, and the CPU time of HotSpot's compiler threads.
+void add_thread(const fs::path& directory, ProcessTotals& totals) {
+    const std::string stat = read_whole_file(directory / "stat").value_or("");
+    const std::size_t open = stat.find('(');
+    if (open == std::string::npos) return;
+    ThreadCpu cpu{stat.substr(open + 1, stat.rfind(')') - open - 1), cpu_ns_in_stat(stat)};
+    std::istringstream schedule(read_whole_file(directory / "schedstat").value_or(""));
+    std::uint64_t running_ns = 0;
+    schedule >> running_ns >> cpu.wait_ns;
+    if (is_compiler_thread(cpu)) totals.compiler_cpu_ns += cpu.cpu_ns;
+    // The kernel may have cut a character in half.
+    std::ranges::replace_if(
+        cpu.name, [](char c) { return c < ' ' || c > '~'; }, '?');
+    const auto id = static_cast<pid_t>(leading_number(stat));
+    // Other threads may do real work between two polls.
+    if (cpu.name.starts_with("rdk:broker")) cpu.polling_ns = busy_polling_ns(id);
+    totals.threads[id] = std::move(cpu);
+}
+
 void add_threads(pid_t pid, ProcessTotals& totals) {
     std::error_code error;
     for (fs::directory_iterator thread(fmt::format("/proc/{}/task", pid), error);
          !error && thread != fs::directory_iterator(); thread.increment(error)) {
-        const std::string stat = read_whole_file(thread->path() / "stat").value_or("");
-        const std::size_t open = stat.find('(');
-        if (open == std::string::npos) continue;
-        ThreadCpu cpu{stat.substr(open + 1, stat.rfind(')') - open - 1), cpu_ns_in_stat(stat)};
-        std::istringstream schedule(read_whole_file(thread->path() / "schedstat").value_or(""));
-        std::uint64_t running_ns = 0;
-        schedule >> running_ns >> cpu.wait_ns;
-        if (is_compiler_thread(cpu)) totals.compiler_cpu_ns += cpu.cpu_ns;
-        // The kernel may have cut a character in half.
-        std::ranges::replace_if(
-            cpu.name, [](char c) { return c < ' ' || c > '~'; }, '?');
-        totals.threads[static_cast<pid_t>(leading_number(stat))] = std::move(cpu);
+        add_thread(thread->path(), totals);
     }
 }
 
 }  // namespace
+
+ThreadCpu without_polling(ThreadCpu thread) {
+    if (thread.polling_ns == 0 || thread.cpu_ns == 0) return thread;
+    const std::uint64_t work_ns = growth(thread.polling_ns, thread.cpu_ns);
+    const double share = static_cast<double>(work_ns) / static_cast<double>(thread.cpu_ns);
+    return {std::move(thread.name), work_ns,
+            static_cast<std::uint64_t>(share * static_cast<double>(thread.wait_ns))};
+}
 
 bool is_compiler_thread(const ThreadCpu& thread) {
     return thread.name == "C1 CompilerThre" || thread.name == "C2 CompilerThre";
@@ -109,6 +126,35 @@ ProcessTotals observe_process_totals(std::span<const pid_t> pids) {
         totals.read_bytes += number_after(io, "\nread_bytes: ");
     }
     return totals;
+}
+
+void ProcessTotals::add(ProcessTotals other) {
+    cpu_ns += other.cpu_ns;
+    written_bytes += other.written_bytes;
+    read_bytes += other.read_bytes;
+    compiler_cpu_ns += other.compiler_cpu_ns;
+    resident_bytes += other.resident_bytes;
+    threads.merge(other.threads);
+}
+
+ProcessTotals observe_own_thread() {
+    ProcessTotals totals;
+    add_thread("/proc/thread-self", totals);
+    return totals;
+}
+
+std::vector<ThreadCpu> threads_between(const ProcessTotals& begin, const ProcessTotals& end) {
+    std::vector<ThreadCpu> threads;
+    for (auto [id, thread] : end.threads) {
+        if (const auto before = begin.threads.find(id); before != begin.threads.end()) {
+            thread.cpu_ns -= std::min(thread.cpu_ns, before->second.cpu_ns);
+            thread.wait_ns -= std::min(thread.wait_ns, before->second.wait_ns);
+            thread.polling_ns -= std::min(thread.polling_ns, before->second.polling_ns);
+        }
+        if (thread.cpu_ns > 0) threads.push_back(std::move(thread));
+    }
+    std::ranges::stable_sort(threads, std::greater(), &ThreadCpu::cpu_ns);
+    return threads;
 }
 
 }  // namespace walrus::harness

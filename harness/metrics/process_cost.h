@@ -7,6 +7,7 @@
 #include <map>
 #include <span>
 #include <string>
+#include <vector>
 
 #include "walrus/base/result.h"
 
@@ -35,7 +36,12 @@ struct ThreadCpu {
     std::string name;  // Linux keeps its first 15 characters.
     std::uint64_t cpu_ns = 0;
     std::uint64_t wait_ns = 0;  // The time in which it was ready to run, but had no CPU.
+    // For a broker thread of librdkafka, the part of `cpu_ns` in which it spun (busy_polling.h).
+    std::uint64_t polling_ns = 0;
 };
+
+// Returns the thread's times without its polling, and without the matching part of its wait.
+ThreadCpu without_polling(ThreadCpu thread);
 
 // Returns true for a thread of HotSpot's JIT compilers.
 bool is_compiler_thread(const ThreadCpu& thread);
@@ -50,9 +56,17 @@ struct ProcessTotals {
     std::uint64_t compiler_cpu_ns = 0;
     std::map<pid_t, ThreadCpu> threads = {};  // The live threads, by their ids.
     std::uint64_t resident_bytes = 0;         // At this moment.
+
+    void add(ProcessTotals other);
 };
 
 // Returns the sum over `pids`.  A process that has ended or is not readable counts as zero.
 ProcessTotals observe_process_totals(std::span<const pid_t> pids);
+
+// Returns the totals of the calling thread, as the only element of `threads`.
+ProcessTotals observe_own_thread();
+
+// Returns the threads of `end` that used CPU time since `begin`, the busiest first.
+std::vector<ThreadCpu> threads_between(const ProcessTotals& begin, const ProcessTotals& end);
 
 }  // namespace walrus::harness

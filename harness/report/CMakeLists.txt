@@ -8,7 +8,7 @@ walrus_room(harness_report COLD
   HEADERS bundle.h chart_common.h charts.h comparison/compare.h escape.h expectations.h
           exports/exports.h figures.h appendix.h
           html.h page_parts.h result.h result_json.h schema.h summary.h svg.h
-          table_model.h tables.h run_summary.h client_bound.h wording.h
+          table_model.h tables.h run_summary.h client_bound.h wording.h limit.h
   SOURCES bundle.cc charts/chart_common.cc charts/dot_charts.cc charts/latency_chart.cc
           charts/load_chart.cc charts/time_charts.cc charts/winner_chart.cc comparison/compare.cc
           comparison/compare_text.cc consistency.cc escape.cc expectations.cc
@@ -17,6 +17,8 @@ walrus_room(harness_report COLD
           fairness/fair_ratios.cc run_summary.cc fairness/steady_state.cc step_table.cc
           stream_table.cc summary.cc svg.cc table_model.cc table_remarks.cc tables.cc
           ${CMAKE_CURRENT_BINARY_DIR}/schema.cc search_table.cc fairness/client_bound.cc wording.cc
+          charts/utilization_chart.cc limits/classifier.cc limits/limit.cc
+          limits/saturated_resource.cc opening/opening.cc
   DEPS         walrus::base walrus::harness_check walrus::harness_driver walrus::harness_metrics
                walrus::harness_scenario walrus::harness_stats walrus::harness_workload
                nlohmann_json::nlohmann_json
@@ -24,7 +26,8 @@ walrus_room(harness_report COLD
   TESTS        bundle_test.cc comparison/compare_test.cc escape_test.cc exports/exports_test.cc
                page_test.cc
                report_test.cc sample_result.cc stream_report_test.cc fairness/fair_ratios_test.cc
-               run_summary_test.cc fairness/client_bound_test.cc
+               run_summary_test.cc fairness/client_bound_test.cc limits/classifier_test.cc
+               opening/opening_test.cc
   TEST_DEPS    walrus::testing
 )
 if(WALRUS_BUILD_TESTS)

@@ -25,6 +25,8 @@ NAMES = ("chromium", "chromium-browser", "google-chrome", "google-chrome-stable"
 LOOK = """
 (() => {
   const box = e => { const r = e.getBoundingClientRect(); return [r.width, r.height]; };
+  const unfolded = document.querySelectorAll('figure.chart:not(details *)').length;
+  document.querySelectorAll('details').forEach(details => details.open = true);
   const charts = [...document.querySelectorAll('figure.chart')].map(figure => {
     const svg = [...figure.querySelectorAll('svg')].find(
       svg => getComputedStyle(svg).display != 'none');
@@ -47,7 +49,7 @@ LOOK = """
             drawn: drawn.length, outside: outside.length, cut};
   });
   const body = getComputedStyle(document.body);
-  return {charts, background: body.backgroundColor, ink: body.color,
+  return {charts, unfolded, background: body.backgroundColor, ink: body.color,
           widest: document.scrollingElement.scrollWidth, width: innerWidth,
           hidden: [...document.querySelectorAll('.results td')].filter(
             cell => cell.getBoundingClientRect().right >
@@ -168,16 +170,16 @@ class PageTest(unittest.TestCase):
 
     def look(self, scheme: str, width: int) -> dict:
         self.browser.open(self.url, scheme, width)
-        seen = self.browser.evaluate(LOOK)
         if arguments.screenshots:
             arguments.screenshots.mkdir(parents=True, exist_ok=True)
             self.browser.screenshot(arguments.screenshots / f"{scheme}-{width}.png")
-        return seen
+        return self.browser.evaluate(LOOK)
 
     def check_drawn(self, seen: dict):
         appends = [row for row in self.result["rows"] if row["row"]["measure"] == "append"]
         self.assertGreaterEqual(len(seen["charts"]), 2 * len(appends))
         self.assertLess(seen["charts"][0]["top"], 500, "the first chart is on the first screen")
+        self.assertLessEqual(seen["unfolded"], 2, "the other charts are folded away")
         for chart in seen["charts"]:
             self.assertGreater(chart["drawn"], 0, chart["title"])
             self.assertGreater(chart["size"][0], 200, chart["title"])

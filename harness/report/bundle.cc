@@ -67,10 +67,10 @@ Result<json> make_manifest(const std::string& directory) {
 
 // Returns the computed figures with the stored wording of their sentences.
 json with_stored_wording(json computed, const json& stored) {
-    constexpr std::array kSentences = {"/workload",          "/skipped",           "/no_verdict",
-                                       "/anomalies",         "/warnings/",         "/warming_up",
-                                       "/saturated",         "/client_limit",      "/no_ratio",
-                                       "/unfinished_search", "/quorum_difference", "/cut_short"};
+    constexpr std::array kSentences = {
+        "/workload",          "/skipped",   "/no_verdict",    "/anomalies", "/warnings/",
+        "/warming_up",        "/saturated", "/client_limit",  "/no_ratio",  "/unfinished_search",
+        "/quorum_difference", "/cut_short", "/limit/evidence"};
     for (const json& change : json::diff(computed, stored)) {
         const std::string path = change.at("path");
         const auto is_in_path = [&](const char* key) {
@@ -222,7 +222,7 @@ private:
                 }
             };
             keep_old({"no_verdict", "withheld", "anomalies", "expectations", "warming_up",
-                      "saturated", "client_limit", "unfinished_search"});
+                      "saturated", "client_limit", "unfinished_search", "limit"});
             if (!has_same_verdicts) keep_old({"verdict", "p50_verdict"});
             if (page_format_ < kFormatThatIgnoredClientLimits) keep_old({"derived_class"});
             json& figures = line.at("figures");

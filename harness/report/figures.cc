@@ -8,6 +8,7 @@
 
 #include "harness/driver/in_short.h"
 #include "harness/report/expectations.h"
+#include "harness/report/result_json.h"
 
 namespace walrus::harness {
 namespace {
@@ -43,6 +44,18 @@ json to_json_object(const std::vector<Figure>& figures) {
     return document;
 }
 
+json limit_json(const Limit& limit) {
+    json utilization = json::array();
+    for (const Utilization& each : limit.utilization) {
+        utilization.push_back({{"resource", each.resource},
+                               {"busy_share", each.busy_share},
+                               {"waiting_share", each.waiting_share}});
+    }
+    return {{"kind", limit_key(limit.kind)},
+            {"evidence", limit.evidence},
+            {"utilization", utilization}};
+}
+
 json line_json(const RunResult& result, const Line& line) {
     const RowResult& row = result.rows[line.row_index];
     json each = json::array();
@@ -69,6 +82,7 @@ json line_json(const RunResult& result, const Line& line) {
     const auto add_if_set = [&](const char* key, const std::string& text) {
         if (!text.empty()) document[key] = text;
     };
+    if (has_results(line)) document["limit"] = limit_json(line.limit);
     add_if_set("warming_up", line.warming_up);
     add_if_set("saturated", line.saturated);
     add_if_set("client_limit", line.client_limit);
@@ -323,6 +337,18 @@ json figures_json(const RunResult& result, const std::vector<Line>& lines) {
             {"complete", result.complete},
             {"floor", to_json_object(floor_figures(result.floor))},
             {"lines", described}};
+}
+
+json result_with_limits(const RunResult& result, const std::vector<Line>& lines) {
+    json document = result;
+    json& limits = document["limits"] = json::array();
+    for (const Line& line : lines) {
+        if (!has_results(line)) continue;
+        json& limit = limits.emplace_back(limit_json(line.limit));
+        limit["row"] = line.row;
+        limit["system"] = line.system;
+    }
+    return document;
 }
 
 std::vector<std::string> json_differences(const json& expected, const json& found,

@@ -26,6 +26,9 @@ std::vector<Figure> floor_figures(const FloorResult& floor);
 // What figures.json holds.  `lines` are those of summarise().
 nlohmann::json figures_json(const RunResult& result, const std::vector<Line>& lines);
 
+// Returns what `-o json` prints: the content of result.json, and the limit of each line.
+nlohmann::json result_with_limits(const RunResult& result, const std::vector<Line>& lines);
+
 // Where two documents differ, as JSON pointers with both values, at most `limit`.  Numbers are the
 // same when they differ by less than 1 in 10^12: mathematical libraries may differ in the last bit.
 std::vector<std::string> json_differences(const nlohmann::json& expected,

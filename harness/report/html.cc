@@ -55,7 +55,8 @@ HtmlCell cell_html(const RunResult& result, const Line& line, const Cell& cell,
 std::vector<std::size_t> column_order(const Table& table) {
     std::vector<std::size_t> order(table.columns.size());
     std::iota(order.begin(), order.end(), 0);
-    if (table.compares()) std::rotate(order.begin() + 1, order.end() - 1, order.end());
+    if (table.columns.back().title == "verdict")
+        std::rotate(order.begin() + 1, order.end() - 1, order.end());
     // The ratios of a Kafka workload would not fit, so they get a line of their own.
     while (table.is_stream && table.columns[order.back()].compares) order.pop_back();
     return order;
@@ -115,13 +116,9 @@ std::string steps_html(const Table& table) {
 }
 
 std::string setups_html(const Table& table) {
-    if (table.settings.empty()) return "";
-    std::string text =
-        "<details><summary>Settings of each system</summary>\n<ul class=\"setups\">\n";
-    for (const std::string& setting : table.settings) {
-        text += fmt::format("<li>{}</li>\n", escape_xml(with_signs(setting)));
-    }
-    return text + "</ul></details>\n";
+    std::vector<std::string> settings = table.settings;
+    for (std::string& setting : settings) setting = with_signs(setting);
+    return html_details("Settings of each system", html_list("setups", settings));
 }
 
 std::string remarks_html(const Table& table) {
@@ -164,12 +161,12 @@ std::string section_banner(const Table& table) {
                        escape_xml(with_signs(table.floor)));
 }
 
-std::string section(const RunResult& result, const Table& table, bool with_row_charts) {
+std::string section(const RunResult& result, const Table& table) {
     std::string charts;
     // The first chart of the page has one ratio per row.  More ratios need a chart here.
     bool has_more_ratios = false;
     for (const std::vector<const Line*>& row : lines_by_row(table)) {
-        if (with_row_charts) charts += row_charts(result, row);
+        charts += row_charts(result, row);
         const auto ratios =
             std::ranges::count_if(row, [](const Line* line) { return line->ratio.valid(); });
         has_more_ratios = has_more_ratios || ratios > 1;
@@ -177,9 +174,12 @@ std::string section(const RunResult& result, const Table& table, bool with_row_c
     return fmt::format("<section class=\"class\" data-class=\"{}\">\n",
                        durability_name(table.durability)) +
            section_banner(table) + table_html(result, table) + steps_html(table) +
-           remarks_html(table) + setups_html(table) +
-           wide_chart(has_more_ratios ? ratio_chart(result, table) : "") +
-           wide_chart(flush_chart(result, table)) + chart_panels(charts) + "</section>\n";
+           remarks_html(table) +
+           html_details("What limited each measurement", html_list("limits", table.limits)) +
+           html_details("Charts", wide_chart(has_more_ratios ? ratio_chart(result, table) : "") +
+                                      wide_chart(flush_chart(result, table)) +
+                                      chart_panels(charts)) +
+           setups_html(table) + "</section>\n";
 }
 
 std::string settings_html(const std::string& title, const Settings& settings,
@@ -250,11 +250,8 @@ std::string foot(const RunResult& result, const std::vector<Line>& lines) {
 }  // namespace
 
 std::string render_html(const RunResult& result, const std::vector<Line>& lines) {
-    const PageOverview overview = page_overview(result, lines);
-    std::string text = overview.html;
-    for (const Table& table : make_tables(result, lines)) {
-        text += section(result, table, !overview.has_row_charts);
-    }
+    std::string text = page_overview(result, lines);
+    for (const Table& table : make_tables(result, lines)) text += section(result, table);
     return html_page(result.scenario.title, text + foot(result, lines));
 }
 

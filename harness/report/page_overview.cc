@@ -7,6 +7,7 @@
 #include "harness/driver/settings.h"
 #include "harness/report/chart_common.h"
 #include "harness/report/expectations.h"
+#include "harness/report/opening.h"
 #include "harness/report/page_parts.h"
 
 namespace walrus::harness {
@@ -65,56 +66,13 @@ std::string expectations_html(const std::vector<ExpectationOutcome>& outcomes) {
     return text + "</ul></details>\n";
 }
 
-// Returns the highest throughput of each system and its latency, for a run that compares nothing.
-std::vector<std::string> throughput_headlines(const RunResult& result,
-                                              const std::vector<Line>& lines) {
-    std::vector<std::string> texts;
-    for (const SystemSpec& system : result.scenario.systems) {
-        std::vector<const Line*> own = pointers_to(lines);
-        std::erase_if(own, [&](const Line* line) {
-            return line->system != system.name || !has_results(*line) || line->bytes_per_s == 0;
-        });
-        if (own.empty()) continue;
-        // The sentence is about one workload, which is that of the first row.
-        const Row& first = result.rows[own.front()->row_index].row;
-        std::erase_if(own, [&](const Line* line) {
-            return !differ_only_in_rate(first, result.rows[line->row_index].row);
-        });
-        const Line& best = *std::ranges::max(own, {}, &Line::bytes_per_s);
-        std::string text = fmt::format("{}: {}{} records/s ({} MB/s)", system.name,
-                                       own.size() > 1 && best.client_limit.empty() ? "up to " : "",
-                                       bounded_rate(best, figure_text(best.measure, best.figure)),
-                                       short_number(best.bytes_per_s / 1e6));
-        // The latency at the maximum rate is mostly queueing, so a rate that was reached says more.
-        std::erase_if(
-            own, [](const Line* line) { return line->offered_per_s == 0 || line->missed_rate; });
-        const Line& steady = own.empty() ? best : *std::ranges::max(own, {}, &Line::bytes_per_s);
-        const bool is_end_to_end = steady.measure == Measure::kTail && steady.read_p99_ns > 0;
-        if (has_append_latency(steady.measure)) {
-            text +=
-                fmt::format("; {} p99 {}", is_end_to_end ? "end-to-end" : "produce",
-                            format_duration(is_end_to_end ? steady.read_p99_ns : steady.p99_ns));
-            if (&steady != &best)
-                text += " at " + format_count(steady.offered_per_s) + " records/s";
-        }
-        texts.push_back(std::move(text));
-    }
-    return texts;
-}
-
-std::string headlines_html(const RunResult& result, const std::vector<Line>& lines) {
-    std::vector<std::string> texts = headlines(lines);
-    if (texts.empty()) texts = throughput_headlines(result, lines);
-    std::string text = "<ul class=\"headlines\">\n";
-    for (const std::string& headline : texts) {
-        text += "<li>" + escape_xml(with_signs(headline)) + "</li>\n";
-    }
-    text += "</ul>\n";
+std::string window_html(const RunResult& result, const std::vector<Line>& lines) {
     const std::string window = window_text(pointers_to(lines));
     const std::uint32_t rounds = result.scenario.repetitions;
-    text += fmt::format("<p class=\"muted\">{}{} repetition{}.",
-                        window.empty() ? "" : "Measurement window " + with_signs(window) + ", ",
-                        rounds, rounds == 1 ? "" : "s");
+    std::string text =
+        fmt::format("<p class=\"muted\">{}{} repetition{}.",
+                    window.empty() ? "" : "Measurement window " + with_signs(window) + ", ", rounds,
+                    rounds == 1 ? "" : "s");
     const auto missed = std::ranges::count(lines, true, &Line::missed_rate);
     if (missed > 0) {
         text += fmt::format(" <b>The offered rate was not reached in {} measurement{}.</b>", missed,
@@ -176,24 +134,45 @@ std::string run_facts_html(const RunResult& result, const std::vector<Line>& lin
                        escape_xml(host), escape_xml(result.revision));
 }
 
+// Returns the chart that says the most about a run in which no system won or lost.
+std::string chart_without_winner(const RunResult& result, const std::vector<Line>& lines) {
+    std::vector<const Line*> measured = pointers_to(lines);
+    std::erase_if(measured, [](const Line* line) { return !has_results(*line); });
+    if (measured.empty()) return "";
+    const Line& first = *measured.front();
+    std::string chart;
+    if (result.rows.size() == 1 && is_judged_by_latency(result.rows[0].row) && !first.missed_rate) {
+        chart = end_to_end_chart(result, measured);
+        return chart_panels(chart.empty() ? latency_chart(result, measured) : chart);
+    }
+    if (measured.size() == 1) chart = utilization_chart(first);
+    if (chart.empty()) chart = volume_chart(result, lines);
+    if (chart.empty()) chart = ratio_chart(result, make_tables(result, lines).front());
+    return wide_chart(chart);
+}
+
 }  // namespace
 
-PageOverview page_overview(const RunResult& result, const std::vector<Line>& lines) {
-    PageOverview overview;
-    const std::string winner = winner_chart(result);
-    const std::string load = load_charts(result, lines);
-    std::string charts = wide_chart(winner) + legend_html(result, lines) + chart_panels(load);
-    if (winner.empty() && load.empty()) {
-        overview.has_row_charts = result.rows.size() == 1;
-        charts += overview.has_row_charts ? chart_panels(row_charts(result, pointers_to(lines)))
-                                          : wide_chart(volume_chart(result, lines));
-    }
-    overview.html =
-        fmt::format("<header class=\"overview\">\n<h1>{}</h1>\n{}{}{}{}{}</header>\n",
-                    escape_xml(result.scenario.title), overview_notices(result, lines),
-                    expectations_html(check_expectations(result, lines)),
-                    headlines_html(result, lines), charts, run_facts_html(result, lines));
-    return overview;
+std::string page_overview(const RunResult& result, const std::vector<Line>& lines) {
+    Opening opening = opening_of(result, lines);
+    for (std::string& sentence : opening.results) sentence = with_signs(sentence);
+    const std::string winner = wide_chart(winner_chart(result));
+    const std::string load = chart_panels(load_charts(result, lines));
+    const std::string chart = !winner.empty() ? winner
+                              : !load.empty() ? load
+                                              : chart_without_winner(result, lines);
+    // The limits of a large run would push the chart off the first screen.
+    const std::string limits = html_list("limits", opening.limits);
+    const bool is_small =
+        opening.results.size() + opening.limits.size() <= 2 || opening_has_all_limits(lines);
+    return fmt::format("<header class=\"overview\">\n<h1>{}</h1>\n{}{}{}{}{}{}{}{}</header>\n",
+                       escape_xml(result.scenario.title), overview_notices(result, lines),
+                       expectations_html(check_expectations(result, lines)),
+                       html_list("headlines", opening.results),
+                       is_small ? limits + chart : chart + limits, legend_html(result, lines),
+                       window_html(result, lines),
+                       html_details("Latency against load", winner.empty() ? "" : load),
+                       run_facts_html(result, lines));
 }
 
 }  // namespace walrus::harness

@@ -1,4 +1,4 @@
-// The top of the benchmark page: warnings, expectations, the result in a sentence, and one chart.
+// The top of the benchmark page: warnings, expectations, the opening lines, and one chart.
 #pragma once
 
 #include <string>
@@ -8,14 +8,9 @@
 
 namespace walrus::harness {
 
-struct PageOverview {
-    std::string html;
-    // The overview already has the charts of the run's only row.
-    bool has_row_charts = false;
-};
-
 // The first chart shows which system was faster.  If nothing was compared, it shows latency against
-// load.  Without a sweep over rates, it shows the throughput.
-PageOverview page_overview(const RunResult& result, const std::vector<Line>& lines);
+// load.  Without a sweep over rates, it shows the latency of a single fixed rate, the busy
+// resources of a single measurement, or the throughput.
+std::string page_overview(const RunResult& result, const std::vector<Line>& lines);
 
 }  // namespace walrus::harness

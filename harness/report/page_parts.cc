@@ -54,6 +54,18 @@ std::string system_swatch(std::size_t style) {
                        system_class(style));
 }
 
+std::string html_details(const std::string& title, const std::string& content) {
+    if (content.empty()) return "";
+    return fmt::format("<details>{}\n{}</details>\n", html_element("summary", title), content);
+}
+
+std::string html_list(std::string_view classes, const std::vector<std::string>& items) {
+    if (items.empty()) return "";
+    std::string html = fmt::format("<ul{}>\n", class_attribute(classes));
+    for (const std::string& item : items) html += html_element("li", item) + "\n";
+    return html + "</ul>\n";
+}
+
 std::string fact_tile(const std::string& value, const std::string& what) {
     return fmt::format("<li><b>{}</b><span>{}</span></li>\n", escape_xml(value), escape_xml(what));
 }

@@ -36,6 +36,11 @@ std::string html_table(std::string_view classes, const std::vector<HtmlRow>& hea
 // Returns a dot in the colour of the `style`-th system.
 std::string system_swatch(std::size_t style);
 
+// Returns the HTML `content` folded away below the text `title`, or "" if there is no content.
+std::string html_details(const std::string& title, const std::string& content);
+// Returns a list of texts, or "" if there are none.
+std::string html_list(std::string_view classes, const std::vector<std::string>& items);
+
 // A tile of <ul class="facts">: a large value and what it is.
 std::string fact_tile(const std::string& value, const std::string& what);
 // A coloured line that cannot be overlooked.

@@ -81,6 +81,11 @@ td .swatch { display: inline-block; width: 9px; height: 9px; border-radius: 50%;
 .quiet { color: var(--muted); }
 ul.headlines { margin: 10px 0 4px; padding: 0; list-style: none; font-size: 17px;
   font-weight: 600; }
+ul.limits { margin: 8px 0 12px; padding-left: 20px; overflow-wrap: anywhere; }
+svg path.meter, svg path.meter.bar { stroke: var(--accent); stroke-width: 14;
+  stroke-linecap: butt; }
+svg path.meter.track { stroke: var(--grid); } svg path.meter.waiting { opacity: 0.3; }
+details .chart { border: 0; padding-left: 0; padding-right: 0; }
 ul.setups { margin: 8px 0; padding-left: 20px; color: var(--muted); font-size: 13.5px; }
 ul.remarks { margin: 8px 0; padding-left: 20px; color: var(--muted); font-size: 13.5px; }
 ul.remarks li.alarm { color: var(--alarm-ink); font-weight: 600; }

@@ -51,9 +51,9 @@ TEST(Page, TextIsEscaped) {
 }
 
 TEST(Page, EveryChartNamesItsDurabilityClass) {
-    const auto titles = all_matches(page_of(sample_result()), "<figcaption><b>([^<]*)</b>");
+    const auto titles = all_matches(page_of(sample_result(5)), "<figcaption><b>([^<]*)</b>");
     ASSERT_EQ(titles.size(), 3u);
-    EXPECT_THAT(page_of(sample_result()), HasSubstr("1.00 s window, fsync before ack"));
+    EXPECT_THAT(page_of(sample_result(5)), HasSubstr("1.00 s window, fsync before ack"));
     for (const std::string& title : titles) EXPECT_THAT(title, HasSubstr("class disk"));
 }
 

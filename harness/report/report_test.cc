@@ -215,7 +215,7 @@ TEST(Tables, ClassesAreNeverMixed) {
     EXPECT_EQ(text.find("others", disk) > process, true);
     EXPECT_THAT(text, HasSubstr("2.00x [2.00-2.00]"));
     EXPECT_THAT(text, HasSubstr("disk sync latency"));
-    EXPECT_THAT(text, HasSubstr("/ fast: no verdict: 3 usable pairs"));
+    EXPECT_THAT(text, HasSubstr("No verdict: only 3 of the 5 required rounds"));
 }
 
 TEST(Tables, HowASystemWasSetUpStandsBelowItsFigures) {

@@ -17,6 +17,39 @@ WALRUS_JSON_KEYS(DeviceCounters) {
     io("written_bytes", v.written_bytes);
     io("discards", v.discards);
     io("flushes", v.flushes);
+    io.later("active_ms", v.active_ms, v.active_ms > 0);
+    io.later("request_ms", v.request_ms, v.request_ms > 0);
+}
+
+WALRUS_JSON_KEYS(ThreadCpu) {
+    io("name", v.name);
+    io("cpu_ns", v.cpu_ns);
+    io.later("wait_ns", v.wait_ns, v.wait_ns > 0);
+    io.later("polling_ns", v.polling_ns, v.polling_ns > 0);
+}
+
+WALRUS_JSON_KEYS(DiskUse) {
+    io("name", v.name);
+    io("device", v.device);
+    io("system_bytes", v.system_bytes);
+}
+
+WALRUS_JSON_KEYS(ConnectionUse) {
+    io("name", v.name);
+    io("sent_bytes", v.sent_bytes);
+    io("sending_ns", v.sending_ns);
+    io("receiver_limited_ns", v.receiver_limited_ns);
+    io("unsent_bytes", v.unsent_bytes);
+}
+
+WALRUS_JSON_KEYS(ResourceUse) {
+    io("elapsed_ns", v.elapsed_ns);
+    io("host_busy_ns", v.host_busy_ns);
+    io("system_cpu_ns", v.system_cpu_ns);
+    io("client_cpu_ns", v.client_cpu_ns);
+    io("threads", v.threads);
+    io.optional("disk", v.disk);
+    io.optional("connection", v.connection);
 }
 
 WALRUS_JSON_KEYS(SyncCalls) {
@@ -37,6 +70,7 @@ WALRUS_JSON_KEYS(SearchStep) {
     io("confirms", v.confirms);
     io.later("reason", v.reason, !v.reason.empty());
     io.later("saturated_client", v.saturated_client, !v.saturated_client.empty());
+    io.later("resources", v.resources, v.resources.elapsed_ns > 0);
     io("latency_ns", v.latency_ns);
 }
 
@@ -50,12 +84,7 @@ WALRUS_JSON_KEYS(FootprintFigures) {
 WALRUS_JSON_KEYS(StepFigures) {
     io("name", v.name);
     io("values", v.values);
-}
-
-WALRUS_JSON_KEYS(ThreadCpu) {
-    io("name", v.name);
-    io("cpu_ns", v.cpu_ns);
-    io.later("wait_ns", v.wait_ns, v.wait_ns > 0);
+    io.later("resources", v.resources, v.resources.elapsed_ns > 0);
 }
 
 WALRUS_JSON_KEYS(ClientCost) {
@@ -226,6 +255,7 @@ WALRUS_JSON_KEYS(WriteFigures) {
     io.later("after_window_ns", v.after_window_ns, v.after_window_ns.count() > 0);
     io.later("cut_short", v.cut_short, !v.cut_short.empty());
     io.later("clients", v.clients, !v.clients.empty());
+    io.later("resources", v.resources, v.resources.elapsed_ns > 0);
     io.later("broker", v.broker, v.broker.cpu_ns > 0);
 }
 

@@ -288,7 +288,7 @@ TEST(StreamPage, OneClusterStartsWithLatencyAgainstLoadOrWithItsOnlyRow) {
     result.rows.resize(2);
     EXPECT_THAT(first_chart_of(result), HasSubstr("<b>Throughput</b>"));
     result.rows.resize(1);
-    EXPECT_THAT(first_chart_of(result), HasSubstr("Records per second"));
+    EXPECT_THAT(first_chart_of(result), HasSubstr("End-to-end latency"));
 }
 
 TEST(StreamPage, SettingsAreFoldedAndNamesStayText) {

@@ -10,6 +10,7 @@
 #include "harness/driver/in_short.h"
 #include "harness/report/client_bound.h"
 #include "harness/report/fair_ratios.h"
+#include "harness/report/limit_classifier.h"
 #include "harness/report/steady_state.h"
 #include "harness/report/step_table.h"
 #include "harness/workload/rate_search.h"
@@ -471,6 +472,7 @@ Line summarise_system(const RunResult& result, std::size_t row_index, std::size_
     line.warming_up = warm_up_evidence(result, line);
     line.saturated = saturation_evidence(result, line);
     line.client_limit = client_bottleneck_of(system);
+    line.limit = limit_of(result, line);
     add_warnings(system, line);
     add_ratio(result, row, system, line);
     return line;

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "harness/metrics/paced_clock.h"
+#include "harness/report/limit.h"
 #include "harness/report/result.h"
 #include "harness/stats/stats.h"
 
@@ -86,6 +87,7 @@ struct Line {
     std::string saturated;  // Only where is_judged_by_latency().
     // The evidence that a client limited the results, or "".  A rate is then only a lower bound.
     std::string client_limit;
+    Limit limit;  // What limited the results.  It is set where `repetitions` is above 0.
     std::string unfinished_search;  // The range of a rate search that confirmed no rate, or "".
 
     std::uint64_t client_errors = 0;  // The sum over the repetitions.

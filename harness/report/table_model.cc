@@ -5,10 +5,10 @@
 
 #include <algorithm>
 #include <cmath>
-#include <map>
 
 #include "harness/driver/in_short.h"
 #include "harness/driver/settings.h"
+#include "harness/report/opening.h"
 #include "harness/report/step_table.h"
 #include "harness/report/stream_table.h"
 #include "harness/report/table_remarks.h"
@@ -211,7 +211,11 @@ void add_comparison(Table& table) {
     const std::size_t figure_columns = table.columns.size();
     if (has_p50) table.columns.push_back({.title = "p50 ratio" + interval, .compares = true});
     table.columns.push_back({.title = title + interval, .compares = true});
-    table.columns.push_back({.title = "verdict", .left = true, .compares = true});
+    // The opening or a remark says once why a whole table has no verdict.
+    const bool has_verdicts = std::ranges::any_of(table.lines, [](const TableLine& entry) {
+        return entry.line->judgement != Judgement::kNone || !entry.line->no_ratio.empty();
+    });
+    if (has_verdicts) table.columns.push_back({.title = "verdict", .left = true, .compares = true});
     for (TableLine& entry : table.lines) {
         if (entry.cells.size() < figure_columns) continue;
         const Line& line = *entry.line;
@@ -222,7 +226,7 @@ void add_comparison(Table& table) {
         };
         if (has_p50) add_ratio(line.p50_ratio, "p50_quotient");
         add_ratio(line.ratio, "quotient");
-        entry.cells.push_back({verdict_text(line), ""});
+        if (has_verdicts) entry.cells.push_back({verdict_text(line), ""});
     }
 }
 
@@ -279,10 +283,6 @@ void add_step_table(Table& table) {
     }
     table.steps = step_rows(lines);
     if (table.steps.size() == 1) table.steps.clear();
-}
-
-std::string times_text(double ratio) {
-    return ratio >= 10 ? fmt::format("{:.0f}x", ratio) : fmt::format("{:.2g}x", ratio);
 }
 
 // Returns the sentences that explain how the results and the ratios were computed.
@@ -492,57 +492,13 @@ std::vector<Table> make_tables(const RunResult& result, const std::vector<Line>&
         (table.is_stream ? fill_stream_table : fill_append_table)(result, table);
         if (table.compares()) add_comparison(table);
         table.settings = settings_of(result, table.lines);
-        table.remarks = remarks_of(table.lines);
+        table.remarks = remarks_of(table.lines, !has_one_reason_for_no_verdict(lines));
+        if (!opening_has_all_limits(lines)) table.limits = limits_of(table.lines);
         if (table.is_stream) continue;
         if (has_steps(table.measure)) add_step_table(table);
         for (const TableLine& each : table.lines) add_steps(result, *each.line, table.remarks);
     }
     return tables;
-}
-
-std::vector<std::string> headlines(const std::vector<Line>& lines) {
-    struct Duel {
-        std::string systems;
-        std::map<std::string, std::vector<double>> ratios;  // By verdict.
-        std::map<std::string, std::size_t> withheld = {};   // The number of rows, by reason.
-    };
-    std::vector<Duel> duels;
-    for (const Line& line : lines) {
-        if (!line.ratio.valid() && line.no_ratio.empty()) continue;
-        if (line.class_mismatch || line.baseline == "plain reads") continue;
-        const std::string baseline = line.baseline.substr(0, line.baseline.find(" in "));
-        const std::string systems = fmt::format("{} against {}", line.system, baseline);
-        auto duel = std::ranges::find(duels, systems, &Duel::systems);
-        if (duel == duels.end()) duel = duels.insert(duel, {systems, {}});
-        if (!line.no_ratio.empty()) {
-            ++duel->withheld[line.no_ratio];
-            continue;
-        }
-        // A shorter tail and a longer median are neither.
-        const bool mixed = line.p50_ratio.valid() && line.p50_judgement != line.judgement;
-        const std::string verdict(mixed ? "mixed" : judgement_name(line.judgement));
-        duel->ratios[verdict].push_back(line.ratio.value);
-    }
-    std::vector<std::string> texts;
-    for (const Duel& duel : duels) {
-        std::vector<std::string> parts;
-        for (const char* verdict :
-             {"faster", "slower", "mixed", "no difference", "unclear", "no verdict"}) {
-            const auto found = duel.ratios.find(verdict);
-            if (found == duel.ratios.end()) continue;
-            const auto [low, high] = std::ranges::minmax(found->second);
-            const std::size_t rows = found->second.size();
-            parts.push_back(fmt::format("{} in {} row{} ({}{})", verdict, rows,
-                                        rows == 1 ? "" : "s", times_text(low),
-                                        rows == 1 ? "" : " to " + times_text(high)));
-        }
-        for (const auto& [reason, rows] : duel.withheld) {
-            parts.push_back(
-                fmt::format("no ratio in {} row{} ({})", rows, rows == 1 ? "" : "s", reason));
-        }
-        texts.push_back(fmt::format("{}: {}", duel.systems, fmt::join(parts, ", ")));
-    }
-    return texts;
 }
 
 std::vector<std::string> closing_sentences(const RunResult& result,

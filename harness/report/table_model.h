@@ -49,6 +49,7 @@ struct Table {
     std::string floor;                  // Of the device, as text; only for synced appends.
     std::vector<std::string> settings;  // How each system was set up, a line each.
     std::vector<std::string> remarks;   // What must be said below the table.
+    std::vector<std::string> limits;    // What limited each line, unless the opening says it all.
 
     // "Appends at a fixed rate".
     std::string_view title() const;
@@ -63,9 +64,6 @@ struct Table {
 
 // `lines` must outlive the tables.
 std::vector<Table> make_tables(const RunResult& result, const std::vector<Line>& lines);
-
-// Who was better, and by how much: a line for each system and what it was compared with.
-std::vector<std::string> headlines(const std::vector<Line>& lines);
 
 // What must be said about the run as a whole, a sentence each.
 std::vector<std::string> closing_sentences(const RunResult& result, const std::vector<Line>& lines);

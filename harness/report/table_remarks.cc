@@ -8,6 +8,7 @@
 
 #include "harness/driver/in_short.h"
 #include "harness/driver/settings.h"
+#include "harness/report/opening.h"
 
 namespace walrus::harness {
 namespace {
@@ -40,10 +41,8 @@ std::vector<std::string> verdict_remarks(const std::vector<TableLine>& lines) {
     std::map<std::string, std::vector<std::string>> by_reason;
     for (const TableLine& table_line : lines) {
         const Line& line = *table_line.line;
-        if (!line.no_ratio.empty()) continue;  // The verdict itself has the reason.
-        if (!line.no_verdict.empty() && line.repetitions > 0 && !line.baseline.empty()) {
+        if (lacks_verdict(line))
             by_reason[line.no_verdict].push_back(line.row + " / " + line.system);
-        }
     }
     std::vector<std::string> remarks;
     remarks.reserve(by_reason.size());
@@ -85,7 +84,7 @@ std::vector<std::string> warning_remarks(const std::vector<TableLine>& lines) {
 
 }  // namespace
 
-std::vector<std::string> remarks_of(const std::vector<TableLine>& lines) {
+std::vector<std::string> remarks_of(const std::vector<TableLine>& lines, bool explains_verdicts) {
     std::vector<std::string> remarks;
     for (const TableLine& table_line : lines) {
         const Line& line = *table_line.line;
@@ -132,9 +131,20 @@ std::vector<std::string> remarks_of(const std::vector<TableLine>& lines) {
         }
     }
     for (std::string& remark : warning_remarks(lines)) remarks.push_back(std::move(remark));
-    for (std::string& remark : verdict_remarks(lines)) remarks.push_back(std::move(remark));
+    if (explains_verdicts)
+        for (std::string& remark : verdict_remarks(lines)) remarks.push_back(std::move(remark));
     for (std::string& remark : counted_remarks(lines)) remarks.push_back(std::move(remark));
     return remarks;
+}
+
+std::vector<std::string> limits_of(const std::vector<TableLine>& lines) {
+    std::vector<std::string> limits;
+    for (const TableLine& entry : lines) {
+        const Line& line = *entry.line;
+        if (!has_results(line)) continue;
+        limits.push_back(fmt::format("{} / {}, {}", line.row, line.system, limit_text(line.limit)));
+    }
+    return limits;
 }
 
 }  // namespace walrus::harness

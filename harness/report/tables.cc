@@ -7,6 +7,7 @@
 
 #include "harness/report/escape.h"
 #include "harness/report/expectations.h"
+#include "harness/report/opening.h"
 #include "harness/report/search_table.h"
 #include "harness/report/stream_table.h"
 #include "harness/report/table_model.h"
@@ -58,6 +59,12 @@ std::string results_markdown(const Table& table) {
         for (const Cell& cell : line.cells) row.push_back(cell.text);
     }
     return markdown_table(rows, alignment);
+}
+
+std::string markdown_items(const std::vector<std::string>& items) {
+    std::string text;
+    for (const std::string& item : items) text += "- " + markdown_text(item) + "\n";
+    return text;
 }
 
 constexpr std::size_t kTerminalColumns = 120;
@@ -211,7 +218,9 @@ std::string align_columns(const std::vector<std::vector<std::string>>& rows,
 
 std::string render_tables(const RunResult& result, const std::vector<Line>& lines) {
     std::string text = fmt::format("\n{}\n", result.scenario.title);
-    for (const std::string& headline : headlines(lines)) text += paragraph("  ", headline);
+    const Opening opening = opening_of(result, lines);
+    for (const std::string& sentence : opening.results) text += paragraph("  ", sentence);
+    for (const std::string& sentence : opening.limits) text += paragraph("  * ", sentence);
     for (const Table& table : make_tables(result, lines)) {
         const std::string banner = table.banner();
         text += fmt::format("\n{}\n{}\n", banner, std::string(banner.size(), '='));
@@ -224,6 +233,7 @@ std::string render_tables(const RunResult& result, const std::vector<Line>& line
         for (const std::string& setting : table.settings) {
             text += table.is_stream ? paragraph("  = ", setting) : "  = " + setting + "\n";
         }
+        for (const std::string& limit : table.limits) text += paragraph("  * ", limit);
         for (const std::string& remark : table.remarks) text += "  ! " + remark + "\n";
     }
     text += search_tables_text(result);
@@ -234,9 +244,8 @@ std::string render_tables(const RunResult& result, const std::vector<Line>& line
 
 std::string render_markdown(const RunResult& result, const std::vector<Line>& lines) {
     std::string text = fmt::format("## {}\n\n", markdown_text(result.scenario.title));
-    for (const std::string& headline : headlines(lines)) {
-        text += "- " + markdown_text(headline) + "\n";
-    }
+    const Opening opening = opening_of(result, lines);
+    text += markdown_items(opening.results) + markdown_items(opening.limits);
     for (const Table& table : make_tables(result, lines)) {
         text += fmt::format("\n### {}\n\n", table.banner());
         if (!table.floor.empty()) text += table.floor + "\n\n";
@@ -244,12 +253,14 @@ std::string render_markdown(const RunResult& result, const std::vector<Line>& li
         text += results_markdown(table);
         if (!table.steps.empty()) text += "\n" + markdown_table(table.steps, "l");
         if (!table.settings.empty() || !table.remarks.empty()) text += "\n";
-        for (const std::string& setting : table.settings) {
-            text += "- " + markdown_text(setting) + "\n";
-        }
+        text += markdown_items(table.settings);
         for (const std::string& remark : table.remarks) {
             text += "- :warning: " + markdown_text(remark) + "\n";
         }
+        if (table.limits.empty()) continue;
+        text += fmt::format(
+            "\n<details><summary>What limited each measurement</summary>\n\n{}\n</details>\n",
+            markdown_items(table.limits));
     }
     text += search_tables_markdown(result);
     text += expectations_markdown(check_expectations(result, lines)) + "\n";

@@ -35,11 +35,12 @@ double compiler_share_in(const WriteFigures& write) {
 class StepRunner {
 public:
     StepRunner(System& system, RowObjectStore* object_store, RequestClient& client,
-               PacedClock& clock, const StepProgress& progress)
+               const BlockDevice& device, PacedClock& clock, const StepProgress& progress)
         : system_(system),
           nodes_(system.nodes()),
           object_store_(object_store),
           client_(client),
+          device_(device),
           clock_(clock),
           progress_(progress),
           states_(nodes_ == nullptr ? 0 : nodes_->count(), State::kRunning) {}
@@ -55,6 +56,7 @@ public:
         BrokerWatch watch(system_, clock_);
         for (const std::uint32_t node : nodes_in(State::kRunning))
             if (step.stalls) WALRUS_RETURN_IF_ERROR(watch.probe(nodes_->facts(node), client_));
+        const ResourceTotals before = observe_step(step);
         const std::uint64_t begin_ns = clock_.monotonic_ns();
         WALRUS_RETURN_IF_ERROR(act(step));
         WALRUS_RETURN_IF_ERROR(send_and_wait(step, begin_ns));
@@ -66,6 +68,7 @@ public:
                              {"operations", static_cast<double>(latency_.count())},
                              {"bytes", static_cast<double>(bytes_)},
                              {"p99_ns", static_cast<double>(latency_.quantile(0.99))}}};
+        figures.resources = resources_between(before, observe_step(step));
         if (!step.bystander.empty())
             figures.values["bystander_p99_ns"] = static_cast<double>(beside->quantile(0.99));
         // A scrape can stall a broker too, so the watch includes it.
@@ -136,6 +139,10 @@ public:
 
 private:
     enum class State { kRunning, kDown, kRemoved };
+
+    ResourceTotals observe_step(const Step& step) const {
+        return step.measured ? observe_resources(system_.processes(), device_) : ResourceTotals{};
+    }
 
     std::vector<std::uint32_t> nodes_in(State state) const {
         std::vector<std::uint32_t> found;
@@ -386,6 +393,7 @@ private:
     Nodes* const nodes_;  // Null for kept brokers, whose steps only send requests.
     RowObjectStore* const object_store_;
     RequestClient& client_;
+    const BlockDevice& device_;
     PacedClock& clock_;
     const StepProgress& progress_;
     std::vector<State> states_;
@@ -411,7 +419,7 @@ Result<LoadReport> run_steps(System& system, RowObjectStore* object_store,
     }
     if (client == nullptr)
         return Error{Errc::kUnsupported, "steps need Kafka brokers that the harness starts"};
-    StepRunner runner(system, object_store, *client, clock, progress);
+    StepRunner runner(system, object_store, *client, request.device, clock, progress);
     LoadReport report;
     const Activity before = observe_activity(request.device);
     for (const Step& step : request.row.steps) {

@@ -54,7 +54,10 @@ private:
     }
 
     PhaseMoment moment(bool scrapes = true) const {
-        return {now_.at_ns, now_.clients, observe_process_totals(tools_.brokers),
+        return {now_.at_ns, now_.clients,
+                tools_.request.watches_machine
+                    ? observe_resources(tools_.brokers, {})
+                    : ResourceTotals{.system = observe_process_totals(tools_.brokers)},
                 scrapes && phase_.scrapes_brokers && tools_.brokers.empty()
                     ? tools_.streams.scrape_brokers()
                     : std::vector<std::string>()};

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "harness/metrics/process_cost.h"
+#include "harness/metrics/resource_use.h"
 #include "harness/streams/load_generator.h"
 #include "harness/workload/figures.h"
 #include "harness/workload/load.h"
@@ -36,7 +36,7 @@ struct MonitorTools {
 struct PhaseMoment {
     std::uint64_t at_ns = 0;
     GeneratorStatus clients;
-    ProcessTotals brokers;
+    ResourceTotals resources;
     std::vector<std::string> metrics = {};  // Streams::scrape_brokers(), without local brokers.
 };
 

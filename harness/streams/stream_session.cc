@@ -26,7 +26,7 @@ constexpr std::uint64_t kUntimedWindowNs = 86'400 * kOneSecondNs;
 
 BrokerCost cost_between(const PhaseMoment& begin, const PhaseMoment& end) {
     if (!end.metrics.empty()) return scraped_cost_between(begin.metrics, end.metrics);
-    return broker_cost_between(begin.brokers, end.brokers);
+    return broker_cost_between(begin.resources.system, end.resources.system);
 }
 
 // A broker with a cache of its own would otherwise be compared with one that has to use its disk.
@@ -74,6 +74,25 @@ struct StreamSession::PhaseResult {
         return (window.end_ns - window.begin_ns + window.interval_ns - 1) / window.interval_ns;
     }
 
+    // Returns the use of resources from the beginning of the window until `end`.
+    ResourceUse resources_until(const PhaseMoment& end) const {
+        ResourceUse use = resources_between(seen.begin.resources, end.resources);
+        if (tally.clients.empty()) return use;
+        // The clients' own meters include the Java client, and show which part was only polling.
+        double client_cpus = 0;
+        for (const ClientCost& client : tally.clients) {
+            if (client.is_remote || client.elapsed_ns == 0) continue;
+            std::uint64_t work_ns = client.cpu_ns;
+            for (const ThreadCpu& thread : client.threads)
+                work_ns -= std::min(work_ns, thread.polling_ns);
+            client_cpus += static_cast<double>(work_ns) / static_cast<double>(client.elapsed_ns);
+        }
+        // A value of 0 would mean that the harness itself was the system.
+        use.client_cpu_ns = std::max<std::uint64_t>(
+            1, static_cast<std::uint64_t>(client_cpus * static_cast<double>(use.elapsed_ns)));
+        return use;
+    }
+
     WriteFigures write_figures(std::uint64_t late_after_ns) const {
         const Window& window = phase.window;
         WriteFigures write;
@@ -97,6 +116,7 @@ struct StreamSession::PhaseResult {
         write.first_client_error = seen.last_status.first_client_error;
         write.broker = cost_between(seen.begin, seen.end);
         write.clients = tally.clients;
+        write.resources = resources_until(seen.end);
         write.activity = activity_between(seen.begin_activity, seen.end_activity);
         if (phase.rate_per_s == 0) return write;
         write.offered_rate_per_s = phase.rate_per_s;
@@ -318,6 +338,8 @@ Result<PhaseReport> StreamSession::run_backlog() {
         report.write.activity =
             activity_between(filled->seen.begin_activity, drained->seen.end_activity);
     }
+    report.write.resources =
+        drained->resources_until(drained->seen.caught_up.value_or(drained->seen.end));
     ReadFigures& read = report.read;
     read.backlog_records = filled->seen.end.clients.acknowledged;
     read.backlog_bytes = filled->seen.end.clients.acknowledged_bytes;

@@ -11,6 +11,7 @@
 #include "harness/driver/external_cluster.h"
 #include "harness/driver/settings.h"
 #include "harness/report/client_bound.h"
+#include "harness/report/limit.h"
 #include "harness/report/summary.h"
 #include "harness/workload/client_limit.h"
 
@@ -56,6 +57,15 @@ void add_range(const Row& row, const std::vector<const WriteFigures*>& searches,
     }
     cell.p99_ns = held_latency.quantile(0.99);
     cell.bytes_per_s = static_cast<double>(cell.range.held_per_s) * record_bytes;
+}
+
+// Replaces the symptom of the failed rate by its cause, if the system's resources show one.
+void add_bottleneck(const Limit& limit, CellResult& cell) {
+    if (cell.range.failed_per_s == 0 || limit.kind == LimitKind::kUnknown ||
+        limit.kind == LimitKind::kOfferedRate || limit.kind == LimitKind::kClient)
+        return;
+    cell.limited_by = limit_key(limit.kind);
+    cell.notes.push_back(limit_text(limit));
 }
 
 void add_broker_costs(const SystemResult& system, const Line& line, CellResult& cell) {
@@ -177,6 +187,7 @@ CellResult summarise_cell(const RunResult& result) {
     }
     cell.status = CellStatus::kOk;
     add_range(result.rows.front().row, searches, cell);
+    add_bottleneck(line.limit, cell);
     add_broker_costs(system, line, cell);
     add_doubts(result, line, cell);
     if (cell.broker_cpus == 0 && line.repetitions > 0 &&

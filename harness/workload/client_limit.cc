@@ -10,28 +10,10 @@ namespace walrus::harness {
 namespace {
 
 constexpr std::size_t kStoredClientThreads = 16;
-// The kernel counts CPU time in ticks of 10 ms, which is too coarse for a shorter measurement.
-constexpr std::uint64_t kMinJudgedClientNs = 300'000'000;
-constexpr double kSaturatedThreadShare = 0.8;
 // On a busy host, a thread that wakes up often mostly waits for a CPU although it has little work.
 constexpr double kMinWorkingThreadShare = 0.15;
 // A step far above the result can saturate the client although the system failed first.
 constexpr double kDecidingStepFactor = 1.25;
-
-std::string client_limit_of_search(const WriteFigures& write) {
-    std::uint64_t result = write.sustained_rate_per_s;
-    for (const SearchStep& step : write.search)
-        if (step.sustained && write.has_unconfirmed_search())
-            result = std::max(result, step.rate_per_s);
-    for (const SearchStep& step : write.search) {
-        const bool decides =
-            step.rate_per_s >= result && static_cast<double>(step.rate_per_s) <=
-                                             kDecidingStepFactor * static_cast<double>(result);
-        if (decides && !step.sustained && !step.saturated_client.empty())
-            return step.saturated_client;
-    }
-    return "";
-}
 
 }  // namespace
 
@@ -63,16 +45,17 @@ std::string saturated_client(const std::vector<ClientCost>& clients, const Broke
     std::uint64_t local_cpu_ns = 0;
     for (const ClientCost& client : clients) local_cpu_ns += client.is_remote ? 0 : client.cpu_ns;
     for (const ClientCost& client : clients) {
-        if (client.elapsed_ns < kMinJudgedClientNs) continue;
+        if (client.elapsed_ns < kMinJudgedNs) continue;
         const auto share = [&](std::uint64_t ns) {
             return std::min(1.0, static_cast<double>(ns) / static_cast<double>(client.elapsed_ns));
         };
         // If the brokers occupy the CPUs for which the thread waits, they are the limit.
         const bool counts_wait =
             client.is_remote || brokers.scraped_brokers > 0 || local_cpu_ns > brokers.cpu_ns;
-        for (const ThreadCpu& thread : client.threads) {
+        for (const ThreadCpu& measured : client.threads) {
+            const ThreadCpu thread = without_polling(measured);
             if (is_compiler_thread(thread) || share(thread.cpu_ns) < kMinWorkingThreadShare ||
-                share(thread.cpu_ns + (counts_wait ? thread.wait_ns : 0)) < kSaturatedThreadShare) {
+                share(thread.cpu_ns + (counts_wait ? thread.wait_ns : 0)) < kSaturatedShare) {
                 continue;
             }
             return fmt::format(
@@ -93,9 +76,21 @@ bool has_reached_offered_rate(const WriteFigures& write, const ReadFigures& read
     return offered > 0 && static_cast<double>(delivered) >= kReachedRateShare * offered;
 }
 
+bool decides_search(const WriteFigures& write, const SearchStep& step) {
+    std::uint64_t result = write.sustained_rate_per_s;
+    for (const SearchStep& other : write.search)
+        if (other.sustained && write.has_unconfirmed_search())
+            result = std::max(result, other.rate_per_s);
+    return !step.sustained && step.rate_per_s >= result &&
+           static_cast<double>(step.rate_per_s) <=
+               kDecidingStepFactor * static_cast<double>(result);
+}
+
 std::string client_limit_of(const WriteFigures& write, const ReadFigures& read) {
-    if (!write.search.empty()) return client_limit_of_search(write);
-    if (has_reached_offered_rate(write, read)) return "";
+    for (const SearchStep& step : write.search)
+        if (!step.saturated_client.empty() && decides_search(write, step))
+            return step.saturated_client;
+    if (!write.search.empty() || has_reached_offered_rate(write, read)) return "";
     return saturated_client(write.clients, read.backlog_records > 0 ? read.broker : write.broker);
 }
 

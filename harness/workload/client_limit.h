@@ -12,6 +12,11 @@
 
 namespace walrus::harness {
 
+// The kernel counts CPU time in ticks of 10 ms, which is too coarse for a shorter measurement.
+inline constexpr std::uint64_t kMinJudgedNs = 300'000'000;
+// A thread, a disk or a link is saturated if it is busy for this share of the time.
+inline constexpr double kSaturatedShare = 0.8;
+
 // Measures this process and the Java client's processes, from its construction on.
 class ClientCpuMeter {
 public:
@@ -29,13 +34,17 @@ private:
 };
 
 // Describes a client thread that was hardly ever idle, or returns "" if there is none.  A thread
-// that waits for a CPU is not idle, so the result also holds on a busy host.
+// that waits for a CPU is not idle, so the result also holds on a busy host.  A thread that only
+// polls for a response is idle.
 std::string saturated_client(const std::vector<ClientCost>& clients, const BrokerCost& brokers);
 
 inline constexpr double kReachedRateShare = 0.95;
 
 // Returns true if the load had a fixed rate, and kReachedRateShare of that rate was delivered.
 bool has_reached_offered_rate(const WriteFigures& write, const ReadFigures& read);
+
+// Returns true if the step failed just above the result of the search, and so shows its limit.
+bool decides_search(const WriteFigures& write, const SearchStep& step);
 
 // Returns the evidence that a client limited the measured rate, or "".  A load that reached its
 // offered rate had no limit.  For a rate search, the steps just above its result decide.

@@ -42,6 +42,14 @@ TEST(ClientLimit, AThreadThatRunsOrWaitsForACpuAllTheTimeIsSaturated) {
     EXPECT_EQ(saturated_client({client_with(99, 0, "C2 CompilerThre")}, {}), "");
 }
 
+TEST(ClientLimit, AThreadThatPollsForAResponseIsIdle) {
+    ClientCost client = client_with(50, 50);
+    client.threads[0].polling_ns = 2 * kPercentNs;
+    EXPECT_THAT(saturated_client({client}, {}), HasSubstr("ran for 48 %"));
+    client.threads[0].polling_ns = 25 * kPercentNs;
+    EXPECT_EQ(saturated_client({client}, {}), "");
+}
+
 TEST(ClientLimit, WaitingForTheBrokersCpusIsNotTheClientsLimit) {
     const BrokerCost busy{.cpu_ns = 150 * kPercentNs};
     ClientCost client = client_with(45, 50);

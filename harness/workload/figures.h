@@ -11,6 +11,7 @@
 #include "harness/metrics/histogram.h"
 #include "harness/metrics/machine.h"
 #include "harness/metrics/process_cost.h"
+#include "harness/metrics/resource_use.h"
 
 namespace walrus::harness {
 
@@ -28,6 +29,7 @@ struct SearchStep {
     Histogram latency_ns;               // From the intended time.
     std::string reason = {};            // Why the step passed or failed.  Older bundles lack it.
     std::string saturated_client = {};  // Describes a client thread that was never idle, or is "".
+    ResourceUse resources = {};         // Only a failed step has them.
 };
 
 // What a system costs before anybody uses it.
@@ -67,6 +69,7 @@ struct ClientCost {
 struct StepFigures {
     std::string name;
     std::map<std::string, double> values;
+    ResourceUse resources = {};
 };
 
 // What the writers saw.
@@ -116,6 +119,7 @@ struct WriteFigures {
     BrokerCost broker;  // During the window.
     // During the window, or while a backlog was read.  It is empty for an embedded engine.
     std::vector<ClientCost> clients;
+    ResourceUse resources;  // During the window, or while a backlog was read.
 
     FootprintFigures footprint;  // Rows that measure it only.
     std::vector<StepFigures> steps;

@@ -37,7 +37,10 @@ Result<PhaseReport> run_with_backlog(LoadSession& session, const LoadRequest& re
     reading.write = row.measure == Measure::kCatchUp || row.workload.under_load;
     auto read = session.run(reading);
     if (read) read->read.memory_state = memory_state;
-    if (read && !reading.write) read->write = std::move(built->write);
+    if (read && !reading.write) {
+        built->write.resources = std::move(read->write.resources);
+        read->write = std::move(built->write);
+    }
     return read;
 }
 
@@ -139,6 +142,7 @@ Result<PhaseReport> search_max_rate(const Row& row, std::uint64_t start_per_s,
         SearchStep& step = steps.emplace_back(judge_search_step(last, row, search.next_rate()));
         step.confirms = search.confirming();
         step.saturated_client = saturated_client(last.write.clients, last.write.broker);
+        if (!step.sustained) step.resources = last.write.resources;
         if (!last.first_error.empty()) break;
         search.observe(step.sustained);
     }

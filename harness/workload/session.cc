@@ -1,8 +1,10 @@
 #include "harness/workload/session.h"
 
 #include <sys/prctl.h>
+#include <unistd.h>
 
 #include <algorithm>
+#include <optional>
 #include <thread>
 #include <utility>
 
@@ -51,7 +53,8 @@ double share_read(const Workload& workload) {
     for (std::uint32_t writer = 0; writer < workload.writers; ++writer) {
         const std::uint32_t first = writer % workload.topics;
         const auto topics_below = [&](std::uint32_t end) {
-            return end <= first ? 0.0 : static_cast<double>((end - first + step - 1) / step);
+            const std::uint32_t topics = end <= first ? 0 : (end - first + step - 1) / step;
+            return static_cast<double>(topics);
         };
         share += topics_below(topics_read(workload)) / topics_below(workload.topics);
     }
@@ -63,15 +66,66 @@ void add(const std::vector<std::uint64_t>& from, std::vector<std::uint64_t>& to)
     for (std::size_t i = 0; i < from.size(); ++i) to[i] += from[i];
 }
 
-struct Observation {
-    Activity activity;
-    ProcessTotals servers;
-};
+// Observes the host, the system and the clients at both ends of a phase.
+class PhaseObserver {
+public:
+    PhaseObserver(const SessionPlan& plan, System& system, bool is_external, PacedClock& clock)
+        : plan_(plan), clock_(clock), disk_(is_external ? BlockDevice() : plan.device) {
+        if (!plan.watches_machine) return;
+        processes_ = system.processes();
+        // An embedded engine runs on the threads of the load, so their CPU time is its own.
+        is_embedded_ = !is_external && processes_.empty();
+        if (is_embedded_) processes_ = {::getpid()};
+        begin();
+    }
 
-Observation observe_load(const SessionPlan& plan, const std::vector<pid_t>& servers) {
-    if (!plan.watches_machine) return {};
-    return {observe_activity(plan.device), observe_process_totals(servers)};
-}
+    // Returns at the end of the window's load.
+    void observe_window(const Window& window) {
+        clock_.wait_until(window.begin_ns);
+        if (!plan_.watches_machine) return clock_.wait_until(window.load_end_ns());
+        begin();
+        std::optional<ClientCpuMeter> meter;
+        if (!is_embedded_) meter.emplace(std::vector<pid_t>(), clock_.monotonic_ns());
+        clock_.wait_until(ClientCpuMeter::last_moment_ns(window));
+        if (meter) clients_ = meter->read(clock_.monotonic_ns());
+        if (is_embedded_) end_ = observe_resources(processes_, disk_);
+        clock_.wait_until(window.load_end_ns());
+        end_activity_ = observe_activity(plan_.device);
+        if (!is_embedded_) end_ = observe_resources(processes_, disk_);
+    }
+
+    // Ends a phase without a time limit.  `load_threads` has the threads that have ended with it.
+    void observe_end(ProcessTotals load_threads) {
+        if (!plan_.watches_machine) return;
+        end_activity_ = observe_activity(plan_.device);
+        end_ = observe_resources(processes_, disk_);
+        if (is_embedded_) end_.system.add(std::move(load_threads));
+    }
+
+    void report(WriteFigures& write) const {
+        write.activity = activity_between(begin_activity_, end_activity_);
+        if (!is_embedded_) write.broker = broker_cost_between(begin_.system, end_.system);
+        write.clients = clients_;
+        write.resources = resources_between(begin_, end_);
+    }
+
+private:
+    void begin() {
+        begin_activity_ = observe_activity(plan_.device);
+        begin_ = observe_resources(processes_, disk_);
+    }
+
+    const SessionPlan& plan_;
+    PacedClock& clock_;
+    const BlockDevice disk_;
+    std::vector<pid_t> processes_;
+    bool is_embedded_ = false;
+    Activity begin_activity_;
+    Activity end_activity_;
+    ResourceTotals begin_;
+    ResourceTotals end_;
+    std::vector<ClientCost> clients_;
+};
 
 }  // namespace
 
@@ -80,6 +134,7 @@ struct LoadSession::Readers {
     struct One {
         std::vector<std::unique_ptr<Reader>> topics;
         ReaderReport report;
+        ProcessTotals thread;  // The totals of its thread when that ended.
     };
 
     static Result<Readers> make(System& system, const PhasePlan& phase) {
@@ -243,6 +298,7 @@ std::vector<std::thread> LoadSession::start_writers(const PhasePlan& phase, cons
                                         .latency = latency},
                                        writer.plan);
             writer.finished_ns = clock_.monotonic_ns();
+            if (plan_.watches_machine) writer.thread = observe_own_thread();
         });
     }
     return writer_threads;
@@ -270,9 +326,7 @@ Result<PhaseReport> LoadSession::run(const PhasePlan& phase) {
     const std::uint64_t acked_before_phase = acknowledged_in(topics) - already_read;
     ReadTarget target = phase.write ? kTargetUnknown : acked_before_phase;
     LatencySeries latency;
-    const std::vector<pid_t> servers =
-        plan_.watches_machine ? system_.processes() : std::vector<pid_t>();
-    Observation begin = observe_load(plan_, servers);
+    PhaseObserver observer(plan_, system_, is_external_, clock_);
     const std::uint64_t start_ns = clock_.monotonic_ns() + kStartDelayNs;
     Window window = window_for(phase, start_ns);
     std::vector<std::thread> writer_threads = start_writers(phase, window, start_ns, latency);
@@ -289,33 +343,24 @@ Result<PhaseReport> LoadSession::run(const PhasePlan& phase) {
             clock_.wait_until(read_from_ns);
             one.report =
                 run_reader({.topics = one.topics, .clock = clock_, .target = target}, reader_plan);
+            if (plan_.watches_machine) one.thread = observe_own_thread();
         });
     }
-    Observation end;
-    std::vector<ClientCost> clients;
-    if (is_timed(phase)) {
-        clock_.wait_until(window.begin_ns);
-        begin = observe_load(plan_, servers);
-        // An embedded engine runs on the threads of the load, so their CPU time is its own.
-        if (plan_.watches_machine && (is_external_ || !servers.empty())) {
-            const ClientCpuMeter meter({}, clock_.monotonic_ns());
-            clock_.wait_until(ClientCpuMeter::last_moment_ns(window));
-            clients = meter.read(clock_.monotonic_ns());
-        }
-        clock_.wait_until(window.load_end_ns());
-        end = observe_load(plan_, servers);
-    }
+    if (is_timed(phase)) observer.observe_window(window);
     for (std::thread& thread : writer_threads) thread.join();
     target.store(acknowledged_in(topics) - already_read, std::memory_order_release);
     for (std::thread& thread : reader_threads) thread.join();
-    if (!is_timed(phase)) end = observe_load(plan_, servers);
+    if (!is_timed(phase)) {
+        ProcessTotals threads;
+        for (Writer& writer : writers_) threads.add(std::exchange(writer.thread, {}));
+        for (const Readers::One& one : readers->all) threads.add(one.thread);
+        observer.observe_end(std::move(threads));
+    }
     ++phases_;
     if (phase.is_turn) window.end_ns = end_of_turn(window, *readers);
 
     PhaseReport report;
-    report.write.activity = activity_between(begin.activity, end.activity);
-    report.write.broker = broker_cost_between(begin.servers, end.servers);
-    report.write.clients = std::move(clients);
+    observer.report(report.write);
     std::uint64_t acked_before = acked_before_phase;
     if (phase.write) {
         collect_writes(phase, window, latency, report);

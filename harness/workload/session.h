@@ -78,6 +78,7 @@ private:
         std::vector<std::uint64_t> phases;  // With which record each one began.
         WriterReport report;
         std::uint64_t finished_ns = 0;
+        ProcessTotals thread;  // The totals of its thread when that ended.
     };
     struct Readers;
 

@@ -24,7 +24,6 @@ struct WinnerBar {
     std::string conditions;  // The window, the durability and the replication factor.
     Ratio ratio;
     Judgement judgement = Judgement::kNone;
-    std::string no_verdict;
     Mark mark;
 
     bool is_drawn() const {
@@ -100,7 +99,6 @@ void add_winner_bars(const RunResult& result, const std::vector<Line>& lines, co
              .conditions = winner_conditions(lines, line, base),
              .ratio = ratio,
              .judgement = is_median ? line.p50_judgement : line.judgement,
-             .no_verdict = line.no_verdict,
              .mark = mark_of(result, line, is_median ? "p50_quotient" : "quotient", title)});
     };
     if (!is_judged_by_latency(result.rows[line.row_index].row) || base == nullptr)
@@ -204,11 +202,9 @@ private:
         }
         if (bar.is_drawn()) {
             draw_bar(bar);
-        } else if (bar.judgement == Judgement::kUnclear) {
+        } else {
             write("No clear difference: " + with_signs(ratio_text(bar.ratio)), layout_.detail_bytes,
                   "value");
-        } else {
-            write("No verdict: " + bar.no_verdict, layout_.detail_bytes, "value");
         }
         write(bar.conditions, layout_.detail_bytes, "note");
         y_ += 9;
@@ -276,8 +272,10 @@ std::string provenance(const RunResult& result) {
 }  // namespace
 
 std::string winner_chart(const RunResult& result) {
-    const std::vector<WinnerBar> bars = winner_bars({&result, 1});
-    if (bars.empty()) return "";
+    std::vector<WinnerBar> bars = winner_bars({&result, 1});
+    if (std::ranges::none_of(bars, &WinnerBar::is_drawn)) return "";
+    // The page's first lines say why the other comparisons have no verdict.
+    std::erase_if(bars, [](const WinnerBar& bar) { return bar.judgement == Judgement::kNone; });
     std::string drawings;
     for (const WinnerLayout& layout : {kWinnerBroad, kWinnerNarrow}) {
         Svg svg(layout.width, winner_height(bars, layout, {}), kWinnerTitle, layout.classes);

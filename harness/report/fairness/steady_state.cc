@@ -7,6 +7,7 @@
 
 #include "harness/driver/settings.h"
 #include "harness/metrics/warm_broker.h"
+#include "harness/report/limit_classifier.h"
 #include "walrus/base/text.h"
 
 namespace walrus::harness {
@@ -15,8 +16,6 @@ namespace {
 constexpr std::size_t kMinTrendRounds = 3;
 constexpr double kMinTrendGain = 1.25;
 constexpr double kMinImprovingPairShare = 0.8;
-// User and system time leave out interrupts, so a host at its limit shows 85 to 95 %.
-constexpr double kSaturatedCpuShare = 0.85;
 // Smaller growth within a window is jitter.
 constexpr double kMinLatencyGrowthNs = 10e6;
 constexpr double kMinLagGrowthSeconds = 0.1;
@@ -110,7 +109,7 @@ std::string saturation_evidence(const RunResult& result, const Line& line) {
     if (is_usual(with_growing_lag)) return "the consumer lag kept growing during the window";
     if (is_usual(with_growing_latency)) return "the latency kept growing during the window";
     // An embedded engine runs on the load's own threads, which may spin until a record is due.
-    if (line.level != Level::kServer || median(cpu_shares) < kSaturatedCpuShare) return "";
+    if (line.level != Level::kServer || median(cpu_shares) < kSaturatedHostShare) return "";
     return fmt::format("this host's CPUs were {:.0f} % busy", median(cpu_shares) * 100);
 }
 
