@@ -119,6 +119,7 @@ class Coverage(InClone):
                    for path in (ROOT / "scenarios" / folder).glob("*.toml")}
         self.assertEqual({path.name for path in shipped - listed}, {
             "ageing.toml",  # ageing-short.toml is the same scenario.
+            "compare-kill-and-isolate-leader.toml",  # harness/hosts/hosts_test.py runs it.
             "crash-points.toml",  # It is an input of `explore`.
             "7-start-up-race.toml",  # A run can miss the race.
         })

@@ -41,7 +41,8 @@ walrus_room(broker
           groups/offset_expiry.cc groups/offset_writer.cc groups/offsets.cc groups/offsets_feed.cc
           groups/target_assignment.cc groups/topic_lists.cc leader_probe.cc outcomes.cc
           partition/abort_search.cc partition/append_forwarder.cc partition/batch_cursor.cc
-          partition/end_reader.cc partition/epoch_search.cc partition/expiry.cc partition/expiry_search.cc
+          partition/end_reader.cc partition/epoch_search.cc partition/expiry.cc
+          partition/expiry_search.cc
           partition/fetch_gaps.cc partition/partition.cc partition/partition_appender.cc
           partition/partition_reader.cc partition/partition_transactions.cc
           partition/partition_trim.cc partition/partition_view.cc partition/partition_watches.cc
