@@ -32,15 +32,23 @@ void for_each_partition(std::uint32_t count, const std::function<void(std::uint3
 void FinalReads::read_all(const std::vector<std::uint64_t>& acknowledged_ends) {
     const std::vector<Source> all = sources();
     for_each_partition(header_.topics, [&](std::uint32_t partition) {
-        for (const Source& source : all) {
-            context_.clock.poll_until(kLateRecordNs, kReadAgainNs, [&] {
+        std::vector<Extent> latest(all.size());
+        const auto read_up_to = [&](std::size_t source, std::uint64_t end, std::uint64_t wait_ns) {
+            context_.clock.poll_until(wait_ns, kReadAgainNs, [&] {
                 PollOp poll{.topic = partition, .final_read = true};
-                const Extent extent = read(source, poll);
+                latest[source] = read(all[source], poll);
                 context_.history.poll(poll);
-                extents_[partition] = std::max(extents_[partition], extent);
-                return extent.end >= acknowledged_ends[partition];
+                extents_[partition] = std::max(extents_[partition], latest[source]);
+                return latest[source].end >= end;
             });
-        }
+        };
+        const std::uint64_t end = acknowledged_ends[partition];
+        for (std::size_t i = 0; i < all.size(); ++i) read_up_to(i, end, kLateRecordNs);
+        if (!header_.has_lagging_reads || extents_[partition].end < end) return;
+        // Another node has every record, so a node that lacks some may still be rejoining.
+        for (std::size_t i = 0; i < all.size(); ++i)
+            if (latest[i].reached_end && latest[i].end < end)
+                read_up_to(i, end, kLateClusterRecordNs);
     });
 }
 

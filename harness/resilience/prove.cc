@@ -177,30 +177,31 @@ private:
     Status open_history() {
         const ResilienceLoad& load = scenario_.load;
         const Nodes* const nodes = system_.nodes();
-        header_ = {.run_id = request_.run_id,
-                   .scenario = scenario_.name,
-                   .system = request_.system,
-                   .version = request_.version,
-                   .topics = load.partition_count(),
-                   .writers = load.writers + load.churn.writers(),
-                   .consumers = load.readers > 0 ? 0 : load.stream.consumers,
-                   .network = request_.network_text,
-                   .begin_ns = clock_.monotonic_ns(),
-                   .wall_ms = clock_.wall_ms(),
-                   .partitions = load.stream.partitions,
-                   .keys = load.stream.keys,
-                   .groups = load.readers,
-                   .members = load.readers > 0 ? load.stream.consumers : 0,
-                   .retention_ns = load.retention_ns,
-                   .churn_writers = load.churn.writers(),
-                   .nodes = nodes == nullptr ? 0 : nodes->count(),
-                   .has_lagging_reads = request_.has_synchronous_reads,
-                   .lacks_node_reads =
-                       nodes != nullptr && nodes->count() > 1 && !nodes->has_node_readers(),
-                   .delivery_limit = load.has_share_groups ? kShareDeliveryLimit : 0,
-                   .durability = load.durability,
-                   .has_record_fields = system_.streams() != nullptr,
-                   .is_read_process_write = load.is_read_process_write};
+        header_ = {
+            .run_id = request_.run_id,
+            .scenario = scenario_.name,
+            .system = request_.system,
+            .version = request_.version,
+            .topics = load.partition_count(),
+            .writers = load.writers + load.churn.writers(),
+            .consumers = load.readers > 0 ? 0 : load.stream.consumers,
+            .network = request_.network_text,
+            .begin_ns = clock_.monotonic_ns(),
+            .wall_ms = clock_.wall_ms(),
+            .partitions = load.stream.partitions,
+            .keys = load.stream.keys,
+            .groups = load.readers,
+            .members = load.readers > 0 ? load.stream.consumers : 0,
+            .retention_ns = load.retention_ns,
+            .churn_writers = load.churn.writers(),
+            .nodes = nodes == nullptr ? 0 : nodes->count(),
+            .has_lagging_reads = request_.has_synchronous_reads || request_.has_stale_leaders,
+            .lacks_node_reads =
+                nodes != nullptr && nodes->count() > 1 && !nodes->has_node_readers(),
+            .delivery_limit = load.has_share_groups ? kShareDeliveryLimit : 0,
+            .durability = load.durability,
+            .has_record_fields = system_.streams() != nullptr,
+            .is_read_process_write = load.is_read_process_write};
         auto history = HistoryWriter::create(request_.history, header_);
         if (!history) return std::move(history).error();
         history_ = std::move(*history);

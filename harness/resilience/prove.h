@@ -33,6 +33,8 @@ struct ProveRequest {
     // Each read asks the system.  A Kafka client instead returns what it has prefetched, so its
     // empty reads say nothing about the end of the log.
     bool has_synchronous_reads = false;
+    // A broker of Apache Kafka that was cut off serves its old log until it hears of its successor.
+    bool has_stale_leaders = false;
     NodeDisks* disks = nullptr;  // Null unless the disks are limited or there are several.
     DnsServer* dns = nullptr;    // Null unless the scenario has slow DNS.
     bool destroys_quorum = false;

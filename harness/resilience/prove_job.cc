@@ -280,6 +280,7 @@ Status set_up_and_prove(const Registry& registry, Job& job, Parts* parts) {
                   .directory = job.directory,
                   .has_synchronous_reads =
                       job.system.driver == kCommandDriver && !has_kafka_client(job.system),
+                  .has_stale_leaders = job.system.driver == "kafka",
                   .disks = parts->disks.get(),
                   .dns = parts->dns.get(),
                   .destroys_quorum = destroys_quorum(*scenario, job.system),
