@@ -26,8 +26,27 @@ constexpr std::uint64_t kDayMs = 86'400'000;
 constexpr std::uint64_t kFirstScrapeTimeoutMs = 30'000;
 constexpr std::uint64_t kScrapeTimeoutMs = 8'000;
 
+namespace {
+
+// Fails unless the metrics of every broker can be read, if the user has named any endpoint.
+Status check_broker_metrics(const KafkaOptions& options, KafkaAdmin& admin) {
+    if (options.metrics_urls.empty()) return {};
+    const auto cluster = admin.cluster();
+    if (!cluster) return cluster.error();
+    if (options.metrics_urls.size() < cluster->brokers.size()) {
+        return Error{Errc::kIo,
+                     fmt::format("cannot measure the brokers' costs: --metrics names the endpoints "
+                                 "of {} of the cluster's {} brokers; list all of them",
+                                 options.metrics_urls.size(), cluster->brokers.size())};
+    }
+    WALRUS_RETURN_IF_ERROR(fetch_broker_metrics(options, kFirstScrapeTimeoutMs));
+    return {};
+}
+
+}  // namespace
+
 Result<harness::TopicFacts> KafkaStreams::inspect(const std::string& existing) {
-    WALRUS_RETURN_IF_ERROR(fetch_broker_metrics(host_.options, kFirstScrapeTimeoutMs));
+    WALRUS_RETURN_IF_ERROR(check_broker_metrics(host_.options, host_.admin));
     if (existing.empty()) {
         const TopicShape cluster_defaults{.config = host_.options.topic_overrides};
         WALRUS_RETURN_IF_ERROR(host_.topics.create(1, cluster_defaults));
@@ -82,7 +101,7 @@ Result<TopicSet> KafkaStreams::open_existing(const harness::TopicPlan& plan) {
 
 Result<TopicSet> KafkaStreams::open_topics(const harness::TopicPlan& plan) {
     if (const auto clients = client_processes(); !clients) return clients.error();
-    WALRUS_RETURN_IF_ERROR(fetch_broker_metrics(host_.options, kFirstScrapeTimeoutMs));
+    WALRUS_RETURN_IF_ERROR(check_broker_metrics(host_.options, host_.admin));
     TopicSet topics;
     if (plan.existing.empty()) {
         WALRUS_RETURN_IF_ERROR(host_.create_topics(plan.topics, plan.partitions));

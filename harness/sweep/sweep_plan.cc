@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <iomanip>
 #include <map>
 #include <nlohmann/json.hpp>
 #include <set>
@@ -83,8 +84,12 @@ Result<SweepParameter> parse_sweep_parameter(const std::string& text) {
         return bad_parameter(parameter.name,
                              "a secret cannot vary, because reports show the values");
     std::istringstream list(text.substr(equals + 1) + ",");
-    for (std::string value; std::getline(list, value, ',');) {
-        value.erase(0, value.find_first_not_of(' '));
+    while ((list >> std::ws).good()) {
+        std::string value;
+        const bool is_quoted = list.peek() == '"';
+        if (is_quoted && (list >> std::quoted(value) >> std::ws).get() != ',')
+            return bad_parameter(parameter.name, "a quoted value must end before the next comma");
+        if (!is_quoted) std::getline(list, value, ',');
         value.erase(value.find_last_not_of(' ') + 1);
         if (value.empty()) return bad_parameter(parameter.name, "a value is empty");
         parameter.values.push_back(std::move(value));

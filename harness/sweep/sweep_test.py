@@ -96,6 +96,13 @@ class OnAnEngine(SweepCase):
         self.assertEqual([cell["durability_class"] for cell in json.loads(planned.stdout)["cells"]],
                          ["disk", "disk", "none", "quorum-disk", "disk", "none"])
 
+    def test_a_quoted_value_keeps_its_comma(self):
+        sweep = ["-o", "json", "sweep", "--start", "walrusd", "--expect", "p99<1s", "--dry-run"]
+        planned = self.harness(*sweep, "--vary", 'topic.cleanup.policy="compact,delete" , delete')
+        self.assertEqual([cell["parameters"] for cell in json.loads(planned.stdout)["cells"]],
+                         [{"topic.cleanup.policy": each} for each in ("compact,delete", "delete")])
+        self.harness(*sweep, "--vary", 'topic.cleanup.policy="compact,delete', codes=[2])
+
     def test_only_the_chosen_row_of_a_scenario_becomes_a_search(self):
         (self.work / "s.toml").write_text("""name = "s"
 system = [{ name = "plain", driver = "file" }]
@@ -155,6 +162,20 @@ class OnAnExistingCluster(SweepCase, ClusterCase):
         self.assertIn("HTTP 401", self.harness(*bench, codes=[22]).stderr)
         done = self.harness(*bench, "--admin-token-file", self.token_file, codes=MEASURED)
         self.assertRegex(done.stdout, r"Brokers: +[\d.]+ CPUs and [\d.]+ .iB on 1 broker")
+
+
+class OnThreeBrokers(SweepCase, ClusterCase):
+    brokers = 3
+
+    @classmethod
+    def start_broker(cls, directory, node_id, flags):
+        ports = super().start_broker(directory, node_id, flags)
+        cls.admin = f"127.0.0.1:{ports['admin']}"
+        return ports
+
+    def test_the_metrics_of_some_brokers_are_not_taken_for_those_of_all(self):
+        done = self.harness("bench", self.address, "--metrics", self.admin, codes=[22])
+        self.assertIn("endpoints of 1 of the cluster's 3 brokers", done.stderr)
 
 
 if __name__ == "__main__":
