@@ -16,11 +16,16 @@ namespace {
 
 constexpr double kDefaultTailBar = 0.25;
 
-// An exact name matches too, because names such as "test_sort[10]" contain pattern characters.
+// Only * and ? are special.  As a shell pattern, "test_sort[10]" would also match "test_sort1".
 bool pattern_matches(const std::string& pattern, const ThresholdTarget& target) {
+    std::string quoted;
+    for (const char each : pattern) {
+        if (each == '[' || each == '\\') quoted += '\\';
+        quoted += each;
+    }
     return std::ranges::any_of(target.names, [&](const std::string& name) {
-        return name == pattern || ::fnmatch(pattern.c_str(), name.c_str(), 0) == 0 ||
-               ::fnmatch(pattern.c_str(), as_file_name(name).c_str(), 0) == 0;
+        return ::fnmatch(quoted.c_str(), name.c_str(), 0) == 0 ||
+               ::fnmatch(quoted.c_str(), as_file_name(name).c_str(), 0) == 0;
     });
 }
 

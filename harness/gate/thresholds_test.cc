@@ -33,6 +33,7 @@ TEST(ThresholdsTest, APatternMatchesTheIdOrTheExactName) {
     EXPECT_TRUE(bars->is_excluded(tail_of("test_sort[10]")));
     EXPECT_TRUE(bars->is_excluded(named_row("engine, disk, 1 writer")));
     EXPECT_FALSE(bars->is_excluded(named_row("test_sort[100]")));
+    EXPECT_FALSE(bars->is_excluded(named_row("test_sort1")));
 }
 
 TEST(ThresholdsTest, TheThresholdOfABenchmarkOnlyRaisesThatOfItsTail) {

@@ -182,6 +182,23 @@ class Gate(InDirectory):
                                         "--format", "go")
         self.assertEqual(profile["unit"], "operation")
 
+    def test_a_loss_before_the_base_is_profiled_against_the_anchor(self):
+        self.compile_cxx()
+        (self.work / "bench.sh").write_text(
+            '"${0%/*}/work" >&2; read -r ms <"${0%/*}/ms"\n'
+            'echo \'[{"name": "work", "unit": "ms", "value": \'$ms.$$\'}]\'\n')
+        git = ["git", "-C", self.work, "-c", "user.name=t", "-c", "user.email=t@example.com"]
+        subprocess.run([*git, "init", "-q"], check=True)
+        for side, ms, message in (("old", 100, "Perf-Anchor: x"), ("new", 300, "slow"),
+                                  ("new", 301, "next")):
+            shutil.copy(self.work / side / "work", self.work)
+            (self.work / "ms").write_text(f"{ms}\n")
+            subprocess.run([*git, "add", "work", "ms", "bench.sh"], check=True)
+            subprocess.run([*git, "commit", "-qm", message], check=True)
+        done = self.harness("gate", "HEAD^", "HEAD", "--build", "true", "--run",
+                            "sh {side}/bench.sh", "--format", "json", "--profile", "--out", "out")
+        self.assertRegex(done.stdout, r"(?s)work::planted.*profiles is the anchor", done.stderr)
+
     def test_a_planted_method_of_a_java_program_leads(self):
         if not succeeds(["java", "-XX:+UnlockDiagnosticVMOptions", "-XX:-DumpPerfMapAtExit", "-m",
                          "jdk.compiler/com.sun.tools.javac.Main", "--version"]):

@@ -262,18 +262,32 @@ GateProfile GateProfile::take(const GateSubject& subject, const std::vector<std:
                               OutputFormat format, const Registry& registry,
                               const GateOptions& options, const GateResult& result) {
     GateProfile profile;
+    // A loss that only the comparison with the anchor shows has its cause before the base.
+    GateResult against_base = result;
+    against_base.anchor = nullptr;
+    const bool uses_anchor = subject.anchor.build && result.end() == GateEnd::kRegressed &&
+                             against_base.end() != GateEnd::kRegressed;
+    GateSubject profiled = subject;
+    if (uses_anchor) profiled.base = *subject.anchor.build;
     const auto workspace = Workspace::create(std::filesystem::absolute(options.out), options.data,
                                              fmt::format("profile-{}", ::getpid()));
     if (workspace && result.end() != GateEnd::kNothing)
-        profile.pairs_ =
-            SideProfiler(subject, registry, options, *workspace, result).run(commands, format);
+        profile.pairs_ = SideProfiler(profiled, registry, options, *workspace,
+                                      uses_anchor ? *result.anchor : result)
+                             .run(commands, format);
     if (workspace) workspace->close();
     if (workspace && profile.pairs_.empty()) {
         profile.text_ = noted_signal() != 0 ? "\nNothing was profiled: interrupted.\n"
                                             : "\nNothing was profiled: no row ran on both sides.\n";
         return profile;
     }
-    const ReportAppendix report = growth_report(profile.pairs_);
+    ReportAppendix report = growth_report(profile.pairs_);
+    if (uses_anchor) {
+        const std::string remark =
+            fmt::format("\nThe base of the profiles is the anchor {}.\n", profiled.base.commit);
+        report.text += remark;
+        report.markdown += remark;
+    }
     const Status saved = workspace ? profile.save(options.out, report) : workspace.error();
     profile.text_ =
         report.text +

@@ -37,9 +37,9 @@ Result<Anchor> find_anchor(const BuildOptions& options, const std::string& typed
     const auto marked = marked_anchor(repository, (commit ? commit->id + ".." : "") + head.commit);
     if (marked) commit = marked;
     if (!commit && repository.is_shallow()) {
-        anchor.notes.emplace_back(
+        anchor.problem =
             "the clone is shallow, so the gate cannot see a Perf-Anchor line in older commits; "
-            "fetch the full history, or pass --no-anchor");
+            "fetch the full history, or pass --no-anchor";
     }
     if (!commit) return anchor;
     const auto moved = base.commit.empty()

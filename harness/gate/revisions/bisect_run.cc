@@ -246,7 +246,14 @@ private:
         if (own.change->high < 0 && loss > std::min(half_loss(total), row_.threshold)) {
             result_.end = BisectEnd::kFound;
             own.finding = "bad";
-            if (1 - (1 + total) / (1 - loss) <= row_.threshold) return;
+            const double other_loss = 1 - (1 + total) / (1 - loss);
+            if (other_loss < -row_.threshold) {
+                result_.notes.push_back(fmt::format(
+                    "{0} lost more than the whole range, so a later commit may have reverted it; "
+                    "if so, bisect from that commit to {1}",
+                    own.head.id, result_.comparisons[whole].head.id));
+            }
+            if (other_loss <= row_.threshold) return;
             result_.notes.push_back(fmt::format(
                 "{2} explains only a part of the loss; also bisect {0} to {1}, and {2} to {3}",
                 result_.comparisons[whole].base.id, own.base.id, own.head.id,

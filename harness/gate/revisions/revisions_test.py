@@ -66,6 +66,13 @@ class RepositoryCase(unittest.TestCase):
 
 
 class Anchor(RepositoryCase):
+    def test_a_shallow_clone_that_may_hide_the_anchor_gives_no_verdict(self):
+        second = self.commit("second")
+        self.commit("third")
+        (self.work / ".git/shallow").write_text(self.git("rev-parse", second) + "\n")
+        self.assertIn("the clone is shallow", self.gate(11, "HEAD^", "HEAD"))
+        self.gate(0, "HEAD^", "HEAD", "--no-anchor")
+
     def test_small_losses_add_up_until_one_command_accepts_them(self):
         anchor = self.commit("Set the anchor\n\nPerf-Anchor: a release")
         self.commit("a little slower", parse=103)
@@ -171,6 +178,11 @@ class Bisect(RepositoryCase):
     def test_a_commit_that_does_not_build_stays_a_suspect(self):
         suspects = [self.commit("broken", broken=1), self.commit("slower", broken=None, parse=110)]
         self.assertEqual(self.bisect(11), ("range", suspects))
+
+    def test_a_commit_that_lost_more_than_the_range_may_have_been_reverted(self):
+        for cost in (150, 100, 110):
+            self.commit("next", parse=cost)
+        self.assertIn("may have reverted it", self.gate(10, "--bisect", self.first, "HEAD"))
 
     def test_a_drift_has_no_culprit(self):
         for cost in (102, 104, 106, 108):
