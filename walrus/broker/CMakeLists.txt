@@ -35,6 +35,7 @@ walrus_room(broker
           share/state_writer.h groups/group_operations.h
   SOURCES call_codec.cc call_router.cc cluster_broker.cc compaction/compaction.cc
           compaction/compaction_plan.cc compaction/compactor.cc compaction/key_sieve.cc
+          compaction/key_table.cc
           groups/consumer_group.cc groups/consumer_group_host.cc groups/consumer_group_image.cc
           groups/group.cc groups/group_image.cc groups/group_kept.cc groups/group_operations.cc
           groups/group_world.cc groups/groups.cc groups/groups_consumer.cc groups/kept_groups.cc
@@ -108,6 +109,7 @@ walrus_room(broker
           remote/writer_fence_test.cc
           share/share_test.cc groups/group_operations_test.cc cluster_notebook_test.cc
           compaction/lost_outputs_test.cc compaction/compaction_plan_test.cc
+          compaction/key_sieve_test.cc
           cancel_scope_test.cc peer_questions_test.cc
           groups/offset_writer_test.cc partition/recompression_test.cc
   TEST_DEPS walrus::testing

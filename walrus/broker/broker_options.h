@@ -31,7 +31,7 @@ struct ClusterBrokerOptions {
     // One call to another node; its answer was lost, or the node is.
     std::uint64_t call_timeout_ms = 2'000;
     std::uint64_t compaction_interval_ms = 15'000;
-    // Memory for the keys of one compaction; where there are more, the next one goes on.
+    // Memory for the keys of the compactions of all shards.
     std::uint64_t compaction_key_bytes = 128 << 20;
     std::uint64_t tail_cache_bytes = 2 << 20;       // The limit for the TailCaches of all shards.
     std::uint64_t fine_time_index_bytes = 1 << 20;  // The same for their FineTimeIndexes.

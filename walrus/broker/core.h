@@ -60,6 +60,9 @@ struct Core {
     ImplicitAdds* implicit_adds = nullptr;
     // Appends that partitions hold back or pass on to their leaders, and PUTs.
     WaitingRoom::Total waiting_bytes = std::make_shared<std::atomic<std::uint64_t>>();
+    // The part of `compaction_key_bytes` that the compactions of all shards use.
+    std::shared_ptr<std::atomic<std::uint64_t>> claimed_key_bytes =
+        std::make_shared<std::atomic<std::uint64_t>>();
     WaitingRoom room{options.max_waiting_bytes, waiting_bytes, loop};
     LocalReads reads = {};
     TailCache tails = TailCache(options.tail_cache_bytes);

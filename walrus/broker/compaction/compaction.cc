@@ -44,10 +44,12 @@ Compaction::Compaction(Core& core, const cluster::Topic& topic, const Compaction
       before_(topic.compacted),
       ledger_(core.member->producers(topic.id)->transactions()),
       aborts_(std::make_shared<AbortSearch>(core, topic.id)),
-      sieve_(plan, core.options.compaction_key_bytes,
-             topic.config.retention.max_age_ms / kPeriodsOfRetention),
+      // The boot id is random.
+      sieve_(plan, KeyMemory(core.options.compaction_key_bytes, core.claimed_key_bytes),
+             topic.config.retention.max_age_ms / kPeriodsOfRetention,
+             core.member->self().boot + core.loop.now_ms()),
       done_(std::move(done)),
-      at_(plan.dirty) {}
+      at_(sieve_.pass_begin()) {}
 
 // Only whole batches are deleted.  If the first one exceeds the surplus, a rewrite gains nothing.
 void Compaction::start() {
@@ -97,12 +99,14 @@ void Compaction::propose(cluster::CommandBody command, std::function<void(cluste
 void Compaction::read_on() {
     if (const std::uint64_t now_ms = core_.loop.now_ms(); now_ms < next_read_us_ / 1'000)
         return core_.later(scope_.guard([this] { read_on(); }), next_read_us_ / 1'000 - now_ms);
-    if (at_ >= pass_end()) {
-        if (std::exchange(is_sifting_, true)) {
-            core_.member->roll_over(companion_);
-            return publish();
-        }
-        at_ = sieve_.plan().shrink_from.value_or(sieve_.plan().start);
+    if (sieve_.is_finished()) {
+        core_.member->roll_over(companion_);
+        return publish();
+    }
+    if (at_ >= sieve_.pass_end()) {
+        if (const Status finished = sieve_.finish_pass(); !finished) return end(finished);
+        at_ = sieve_.pass_begin();
+        return take({}, {});
     }
     read_batches(core_, {topic_, at_, kSliceBytes, weak_from_this()},
                  scope_.guard([this](const Result<Batches>& batches) {
@@ -127,16 +131,13 @@ void Compaction::on_read(Batches batches) {
 
 void Compaction::take(const Batches& batches, const AbortSearch::Aborted& aborted) {
     for (const member::ReadBatch& batch : batches) {
-        if (batch.offset >= pass_end()) break;
+        if (batch.offset >= sieve_.pass_end()) break;
         if (!records::is_committed(stamp_of(batch.data.text()), batch.offset, aborted)) continue;
         const Bytes bytes = as_bytes(batch.data.text());
         const std::int32_t epoch = leader_epoch_of(core_.topic(topic_), batch);
-        const Status taken = is_sifting_ ? sieve_.sift(bytes, batch.offset, epoch)
-                                         : sieve_.learn(bytes, batch.offset);
-        if (!taken) return end(taken);
+        if (const Status read = sieve_.read(bytes, batch.offset, epoch); !read) return end(read);
     }
-    for (cluster::Batch& batch : sieve_.take(is_sifting_ && at_ >= sieve_.plan().end))
-        unwritten_.push_back(std::move(batch));
+    for (cluster::Batch& batch : sieve_.take()) unwritten_.push_back(std::move(batch));
     write_on();
 }
 

@@ -26,12 +26,12 @@ public:
                StatusCallback done);
 
     void start();
+    // Returns true if the compaction ended before its plan did, for lack of memory.
+    bool is_shortened() const { return sieve_.is_shortened(); }
 
 private:
     void propose(cluster::CommandBody command, std::function<void(cluster::TopicId)> then);
     void create_output();
-    // Returns the offset at which the current one of the two passes ends.
-    Offset pass_end() const { return is_sifting_ ? sieve_.plan().end : sieve_.plan().dirty_end(); }
     void read_on();
     void on_read(Batches batches);
     void take(const Batches& batches, const AbortSearch::Aborted& aborted);
@@ -50,7 +50,6 @@ private:
     KeySieve sieve_;
     StatusCallback done_;
     cluster::TopicId companion_ = 0;
-    bool is_sifting_ = false;
     Offset at_;
     std::deque<cluster::Batch> unwritten_;
     std::uint64_t next_read_us_ = 0;  // The rate limit allows the next read then.

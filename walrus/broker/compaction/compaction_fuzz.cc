@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "walrus/base/assert.h"
-#include "walrus/broker/compaction/key_sieve.h"
+#include "walrus/broker/compaction/test_sieve.h"
 #include "walrus/records/batch_check.h"
 #include "walrus/records/batch_copy.h"
 
@@ -48,7 +48,7 @@ struct ModelRecord {
 using Model = std::map<Offset, ModelRecord>;
 
 struct Log {
-    std::map<Offset, std::string> batches;  // By base offset.
+    StoredBatches batches;
     Model model;
     Offset start;
     Offset clean_end;
@@ -140,15 +140,12 @@ void compact(Log& log, Input& input) {
                                 .end = log.end,
                                 .tombstones_from = input.below(2) == 0 ? Offset{} : log.clean_end,
                                 .surplus_bytes = input.below(4) == 0 ? 4 * input.below(256) : 0};
-    const std::uint64_t max_key_bytes = 64 * (1 + input.below(16));
-    KeySieve sieve(wanted, max_key_bytes, 50 * input.below(3));
+    const std::uint64_t max_key_bytes = 4 * input.below(256);
+    const std::uint64_t period_ms = 50 * input.below(3);
+    KeySieve sieve(wanted, KeyMemory(max_key_bytes), period_ms, input.below(256));
     const CompactionPlan& plan = sieve.plan();
-    for (const auto& [base, batch] : log.batches)
-        if (base >= plan.dirty && base < plan.end)
-            WALRUS_ASSERT(sieve.learn(as_bytes(batch), base).has_value());
-    for (const auto& [base, batch] : log.batches)
-        if (base < plan.end) WALRUS_ASSERT(sieve.sift(as_bytes(batch), base).has_value());
-    const std::vector<records::Batch> output = sieve.take(true);
+    WALRUS_ASSERT(run_passes(sieve, log.batches).has_value());
+    const std::vector<records::Batch> output = sieve.take();
     WALRUS_ASSERT(wanted.start <= plan.start && plan.start < plan.end && plan.end <= wanted.end);
     WALRUS_ASSERT(wanted.surplus_bytes > 0 || plan.start == wanted.start);
 

@@ -1,4 +1,3 @@
-#include "walrus/broker/compaction/key_sieve.h"
 #include "walrus/broker/testing/test_transactions.h"
 
 namespace walrus::broker {
@@ -6,7 +5,10 @@ namespace {
 
 class CompactionTest : public TransactionalWorld {
 protected:
-    CompactionTest() { make("t", {{"cleanup.policy", "compact"}, {"max.compaction.lag.ms", "1"}}); }
+    explicit CompactionTest(ClusterBrokerOptions options = {})
+        : TransactionalWorld(std::move(options)) {
+        make("t", {{"cleanup.policy", "compact"}, {"max.compaction.lag.ms", "1"}});
+    }
 
     const cluster::ClusterState& state() { return world_.member(world_.controller()).state(); }
     const cluster::Topic& topic() { return *state().find_topic("t"); }
@@ -195,54 +197,17 @@ TEST_F(CompactionTest, NoKeyLosesItsValueWhicheverNodeDiesMeanwhile) {
     EXPECT_EQ(committed("t").size(), last.size());
 }
 
-std::string batch_of_key(const std::string& key, records::Compression codec = {}) {
-    records::RecordBatchBuilder builder;
-    builder.add({.timestamp_ms = 5, .key = as_bytes(key), .value = as_bytes(key)});
-    return records::compressed(std::move(builder).finish(), codec);
-}
+class ScarceMemoryCompactionTest : public CompactionTest {
+protected:
+    ScarceMemoryCompactionTest() : CompactionTest({.compaction_key_bytes = 1}) {}
+};
 
-TEST(KeySieve, ItEndsWhereItHasNoRoomForMoreKeys) {
-    KeySieve sieve({Offset{0}, Offset{0}, Offset{10}}, 100, 0);
-    ASSERT_TRUE(sieve.learn(as_bytes(batch_of_key("a")), Offset{0}));
-    EXPECT_EQ(sieve.plan().end, Offset{10});
-    ASSERT_TRUE(sieve.learn(as_bytes(batch_of_key("b")), Offset{1}));
-    EXPECT_EQ(sieve.plan().end, Offset{2});
-}
-
-TEST(KeySieve, BatchesKeepTheirCodecAndCoverLongGaps) {
-    using enum records::Compression;
-    for (const records::Compression codec : {kNone, kGzip, kSnappy, kLz4, kZstd}) {
-        KeySieve sieve({Offset{0}, Offset{0}, Offset{300'000}}, 1000, 0);
-        ASSERT_TRUE(sieve.sift(as_bytes(batch_of_key("a", codec)), Offset{150'000}));
-        std::uint64_t end = 0;
-        std::vector<std::uint64_t> found;
-        for (const records::Batch& batch : sieve.take(true)) {
-            const Bytes bytes = as_bytes(batch.data.text());
-            EXPECT_FALSE(records::check_batch(bytes, 1000));
-            EXPECT_EQ(records::check_batch(bytes, 1000, records::Gaps::kTaken)->records,
-                      batch.records);
-            const auto view = records::RecordBatchView::parse_only(bytes).value();
-            if (view.record_count() == 1 && view.compression() == codec) found.push_back(end);
-            end += batch.records;
-        }
-        EXPECT_EQ(found, std::vector<std::uint64_t>{150'000});
-        EXPECT_EQ(end, 300'000U);
-    }
-}
-
-TEST(KeySieve, TheOldestBatchesGoWhereTheyAreMoreThanIsKept) {
-    const std::string batch = batch_of_key("a");
-    KeySieve sieve({Offset{0}, Offset{3}, Offset{3}, {}, batch.size() + 1}, 1000, 0);
-    for (std::uint64_t at = 0; at < 3; ++at) ASSERT_TRUE(sieve.sift(as_bytes(batch), Offset{at}));
-    EXPECT_EQ(sieve.plan().start, Offset{1});
-    EXPECT_EQ(sieve.take(true).at(0).records, 2U);
-}
-
-TEST(KeySieve, ADamagedBatchStopsIt) {
-    std::string batch = batch_of_key("a");
-    batch[batch.size() - 2] ^= 1;
-    KeySieve sieve({Offset{0}, Offset{0}, Offset{1}}, 1000, 0);
-    EXPECT_EQ(sieve.sift(as_bytes(batch), Offset{0}).error().code, Errc::kCorruption);
+TEST_F(ScarceMemoryCompactionTest, AShortenedCompactionContinuesBeforeTheNextCheck) {
+    for (const char* text : {"a=1", "b=1", "a=2", "b=2"}) append("t", {text});
+    ASSERT_TRUE(world_.run_until([&] { return topic().compacted.end > Offset{0}; }, 120'000));
+    ASSERT_LT(topic().compacted.end, Offset{4});
+    world_.run_for(5'000);
+    EXPECT_EQ(committed("t"), (Texts{"a=2", "b=2"}));
 }
 
 }  // namespace

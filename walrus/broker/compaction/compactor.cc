@@ -93,7 +93,9 @@ void Compactor::begin_pass() {
 
 void Compactor::go_on() {
     running_.reset();
-    if (core_.options.remote != nullptr && core_.options.remote->holds_compaction) {
+    // A compaction that began with little free memory would need many more passes.
+    if ((core_.options.remote != nullptr && core_.options.remote->holds_compaction) ||
+        core_.claimed_key_bytes->load() > core_.options.compaction_key_bytes / 2) {
         constexpr std::uint64_t kHoldPollMs = 50;
         timer_ = core_.loop.after_ms(kHoldPollMs, [this] { go_on(); });
         return;
@@ -113,7 +115,8 @@ void Compactor::go_on() {
         if (core_.leads(topic) && !topic.is_companion() && begin(topic)) return;
     }
     delete_unused();
-    wait();
+    if (!std::exchange(has_backlog_, false)) return wait();
+    timer_ = core_.loop.after_ms(1, [this] { begin_pass(); });
 }
 
 // By who led it before, perhaps.
@@ -155,6 +158,7 @@ bool Compactor::begin(const cluster::Topic& topic) {
 
     running_ = std::make_shared<Compaction>(
         core_, topic, *plan, [this, name = topic.name](const Status& status) {
+            has_backlog_ |= status && running_->is_shortened();
             if (status)
                 log(LogLevel::kDebug, fmt::format("compaction of partition {} finished", name));
             else

@@ -39,6 +39,7 @@ private:
     std::uint64_t sweep_at_ms_ = 0;  // For delete_unused().
     net::TimerId timer_ = 0;
     cluster::TopicId next_ = 0;  // This pass has yet to visit the partitions with lower ids.
+    bool has_backlog_ = false;   // A compaction of this pass has ended early.
     std::shared_ptr<Compaction> running_;
     std::shared_ptr<Compaction> copy_;
     cluster::TopicId copied_ = 0;  // The partition of `copy_`.

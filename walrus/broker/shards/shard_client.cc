@@ -5,8 +5,8 @@ namespace {
 
 ClusterBrokerOptions shard_options(const MainCore& main) {
     ClusterBrokerOptions options = main.options;
-    for (std::uint64_t* const bytes : {&options.compaction_key_bytes, &options.remote_cache_bytes,
-                                       &options.tail_cache_bytes, &options.fine_time_index_bytes})
+    for (std::uint64_t* const bytes :
+         {&options.remote_cache_bytes, &options.tail_cache_bytes, &options.fine_time_index_bytes})
         *bytes /= main.cluster_member->shard_count();
     return options;
 }
@@ -19,7 +19,8 @@ public:
                .loop = link.loop,
                .configs = main.configs,
                .member = &link.host,
-               .waiting_bytes = main.waiting_bytes},
+               .waiting_bytes = main.waiting_bytes,
+               .claimed_key_bytes = main.claimed_key_bytes},
           ShardBroker(*this, nullptr),
           slot_(slot) {
         slot_ = this;

@@ -73,7 +73,7 @@ BrokerSettings settings_for(const SimulationOptions& options, SimContext& contex
     };
     settings.machine.tuning.broker = [small,
                                       loops = options.loops](broker::ClusterBrokerOptions& broker) {
-        // The shards divide this memory.  With less, compaction would not finish in time.
+        // The shards share this memory.  With less, compaction would not finish in time.
         if ((small & 12) == 12) broker.compaction_key_bytes = std::uint64_t{400} * loops;
         if ((small & 16) != 0) broker.remote_cache_bytes = 4'096;
         if ((small & 32) != 0) broker.tail_cache_bytes = 4'096;
