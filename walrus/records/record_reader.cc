@@ -134,7 +134,7 @@ void RecordReader::look() {
 }
 
 // Puts the next piece behind what is left.  Returns its size, 1 at least.
-std::size_t RecordReader::unpack() {
+[[gnu::noinline]] std::size_t RecordReader::unpack() {
     constexpr std::size_t kKept = std::size_t{1} << 20;
     // The next piece takes the place of the last one.
     if (is_joined_)
@@ -155,7 +155,8 @@ std::size_t RecordReader::unpack() {
     return piece->size() + 1;
 }
 
-Result<bool> RecordReader::next(Record& record) {
+// Calls that return a small std::optional through memory would take most of a short record's time.
+[[gnu::flatten]] Result<bool> RecordReader::next(Record& record) {
     for (;;) {
         Result<bool> found = read(record);
         if (!found || !*found || record.offset >= wanted_) return found;
@@ -204,6 +205,9 @@ Result<bool> RecordReader::take(Record& record) {
                                                    : batch_layout::wrapping_add(
                                                          batch_.base_timestamp(), timestamp_delta);
     left_ = outer.rest();
+    // The records of a batch tend to have one size, so the fourth next one probably begins here.
+    if (const std::size_t ahead = 4 * body->size(); ahead < left_.size())
+        __builtin_prefetch(&left_[ahead]);
     ++read_;
     state_ = State::kUnpacking;
     return true;
