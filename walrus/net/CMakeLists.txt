@@ -19,6 +19,6 @@ walrus_room(net
           reply_queue_test.cc socket_poll_test.cc tls/test_certificates.cc test_client.cc
           tls/tls_stream_test.cc tls/distinguished_name_test.cc frame_server_memory_test.cc
           memory_budget_test.cc mailbox_test.cc connection_group_test.cc
-          tls/system_certificates_test.cc listener_test.cc
+          tls/system_certificates_test.cc listener_test.cc io_loops_test.cc
   TEST_DEPS walrus::asio walrus::testing OpenSSL::SSL
 )

@@ -27,17 +27,31 @@ namespace {
 
 constexpr std::uint64_t kNever = std::numeric_limits<std::uint64_t>::max();
 constexpr std::uint64_t kNsPerMs = 1'000'000;
+// A thread adopts another loop's work only if it expects to return to its own sockets within this
+// time after it left them.  That is about ten times the cost of a wake-up.
+constexpr std::uint64_t kMaxAdoptingNs = 200'000;
+constexpr std::size_t kMaxAdoptions = 16;
 
 }  // namespace
 
 struct AsioLoop::Impl {
-    explicit Impl(Clock& the_clock) : clock(the_clock) {}
+    Impl(AsioLoop& the_loop, Clock& the_clock) : loop(the_loop), clock(the_clock) {}
 
-    void post(std::shared_ptr<const void>&& owner, std::function<void()>&& work);
-    void run_posted(bool is_called_by_asio = false);
-    void post_to_asio();
-    // Runs the work and then what it has posted, without a look at the sockets in between.
-    void serve(const std::function<void()>& work);
+    // Queues the work.  Returns true if no thread is about to run it.
+    bool enqueue(std::shared_ptr<const void>&& owner, std::function<void()>&& work);
+    // Lets the calling thread or the loop's own thread run the queued work.
+    void schedule();
+    void wake();
+    // Runs the queued work and what that posts.  Returns true if some is left.
+    bool run_posted();
+    // The same for work that came from elsewhere, and learns how long such work takes.
+    bool run_posted_timed();
+    // The loop's own thread calls these two around each handler.
+    void begin_iteration();
+    void end_iteration(bool is_timed = false);
+    // Promises to run `other`'s work after this iteration.  Returns false if that takes too long.
+    bool adopt(Impl& other);
+    void run_adopted();
     void arm(std::uint64_t now_ns);
     void run_due();
     void wait_for_signal();
@@ -97,10 +111,21 @@ struct AsioLoop::Impl {
         std::function<void()> work;
     };
 
+    // The loop whose own thread this is, while that thread is in an iteration of a loop in a group.
+    static inline constinit thread_local Impl* adopter = nullptr;
+
+    AsioLoop& loop;
     Clock& clock;
+    const void* group = nullptr;
     HandlerSlot handler_slot;     // It outlives the context, which destroys a pending handler.
     asio::io_context context{1};  // One thread runs it; any may post.
     asio::executor_work_guard<asio::io_context::executor_type> stay{context.get_executor()};
+
+    std::mutex running_mutex;                    // The thread that runs the loop's work holds it.
+    std::atomic<std::uint64_t> expected_ns = 0;  // A moving average of run_posted_timed().
+    // Only the loop's own thread uses these two.  An entry becomes null when its work has begun.
+    std::vector<Impl*> adopted;
+    std::uint64_t iteration_began_ns = 0;
 
     std::mutex mutex;
     std::vector<OwnerAndWork> posted;  // Under the mutex.
@@ -117,14 +142,22 @@ struct AsioLoop::Impl {
     asio::steady_timer alarm{context};
     std::uint64_t alarm_ns = kNever;  // When it rings.
     std::map<int, std::shared_ptr<Watched>> watched;
-    SocketPoll sockets{context, [this](const std::function<void()>& tell) { serve(tell); }};
+    SocketPoll sockets{context, [this](const std::function<void()>& tell) {
+                           begin_iteration();
+                           tell();
+                           end_iteration();
+                       }};
     std::optional<asio::signal_set> signals;
     std::function<void(int)> on_signal;
 };
 
-AsioLoop::AsioLoop(Clock& clock) : impl_(std::make_unique<Impl>(clock)) {}
+AsioLoop::AsioLoop(Clock& clock) : impl_(std::make_unique<Impl>(*this, clock)) {}
 
 AsioLoop::~AsioLoop() = default;
+
+void AsioLoop::join_group(const void* group) {
+    impl_->group = group;
+}
 
 void AsioLoop::run() {
     const Scope scope(this);
@@ -146,57 +179,127 @@ SocketPoll& AsioLoop::sockets() {
 // --- posted work ---
 
 // Work that comes while some waits costs one wake-up for all of it.
-void AsioLoop::Impl::post(std::shared_ptr<const void>&& owner, std::function<void()>&& work) {
-    {
-        const std::scoped_lock lock(mutex);
-        posted.emplace_back(std::move(owner), std::move(work));
-        if (is_looking.load(std::memory_order_relaxed) || std::exchange(is_with_asio, true)) return;
-    }
-    post_to_asio();
+bool AsioLoop::Impl::enqueue(std::shared_ptr<const void>&& owner, std::function<void()>&& work) {
+    const std::scoped_lock lock(mutex);
+    posted.emplace_back(std::move(owner), std::move(work));
+    return !is_looking.load(std::memory_order_relaxed) && !is_with_asio;
 }
 
 void AsioLoop::post(std::function<void()> work) {
-    impl_->post(nullptr, std::move(work));
+    if (impl_->enqueue(nullptr, std::move(work))) impl_->schedule();
 }
 
 void AsioLoop::post_with_owner(std::shared_ptr<const void> owner, std::function<void()> work) {
-    impl_->post(std::move(owner), std::move(work));
+    if (impl_->enqueue(std::move(owner), std::move(work))) impl_->schedule();
 }
 
-void AsioLoop::Impl::post_to_asio() {
+void AsioLoop::dispatch(std::function<void()> work) {
+    if (impl_->enqueue(nullptr, std::move(work))) impl_->wake();
+}
+
+void AsioLoop::Impl::schedule() {
+    if (adopter == nullptr || adopter->group != group || !adopter->adopt(*this)) wake();
+}
+
+void AsioLoop::Impl::wake() {
+    {
+        const std::scoped_lock lock(mutex);
+        if (posted.empty() || is_looking.load(std::memory_order_relaxed) ||
+            std::exchange(is_with_asio, true))
+            return;
+    }
     asio::post(context, PostedHandler{this});
 }
 
 void AsioLoop::Impl::PostedHandler::operator()() const {
-    loop->run_posted(true);
+    loop->begin_iteration();
+    {
+        const std::scoped_lock lock(loop->mutex);
+        loop->is_with_asio = false;
+    }
+    loop->end_iteration(true);
 }
 
 // What the work leaves behind follows at once: replies must not wait for the next requests.  Once
 // only: there may be more of it each time.
-void AsioLoop::Impl::run_posted(bool is_called_by_asio) {
+bool AsioLoop::Impl::run_posted() {
     for (int round = 0;; ++round) {
         {
             const std::scoped_lock lock(mutex);
-            if (is_called_by_asio && round == 0) is_with_asio = false;
             const bool continues = !posted.empty() && round < 2;
             is_looking.store(continues, std::memory_order_relaxed);
-            if (!continues) {
-                if (posted.empty() || std::exchange(is_with_asio, true)) return;
-                break;
-            }
+            if (!continues) return !posted.empty() && !is_with_asio;
             std::swap(posted, running);
         }
         for (const auto& [owner, work] : running) work();
         running.clear();
     }
-    post_to_asio();
+}
+
+// The limit keeps a single preemption from causing many wake-ups.
+bool AsioLoop::Impl::run_posted_timed() {
+    if (group == nullptr) return run_posted();
+    const std::uint64_t began_ns = clock.monotonic_ns();
+    const bool has_more = run_posted();
+    const std::uint64_t took_ns = std::min(clock.monotonic_ns() - began_ns, 8 * kMaxAdoptingNs);
+    expected_ns.store((3 * expected_ns.load(std::memory_order_relaxed) + took_ns) / 4,
+                      std::memory_order_relaxed);
+    return has_more;
+}
+
+void AsioLoop::begin_iteration() {
+    impl_->begin_iteration();
+}
+
+void AsioLoop::end_iteration() {
+    impl_->end_iteration();
+}
+
+void AsioLoop::Impl::begin_iteration() {
+    if (group != nullptr) {
+        adopter = this;
+        iteration_began_ns = clock.monotonic_ns();
+    }
+    running_mutex.lock();
+    is_looking.store(true, std::memory_order_relaxed);
 }
 
 // By way of asio two more system calls would stand between a request and its reply.
-void AsioLoop::Impl::serve(const std::function<void()>& work) {
-    is_looking.store(true, std::memory_order_relaxed);
-    work();
-    run_posted();
+void AsioLoop::Impl::end_iteration(bool is_timed) {
+    const bool has_more = is_timed ? run_posted_timed() : run_posted();
+    running_mutex.unlock();
+    if (has_more) wake();
+    run_adopted();
+    adopter = nullptr;
+}
+
+bool AsioLoop::Impl::adopt(Impl& other) {
+    if (std::ranges::find(adopted, &other) != adopted.end()) return true;
+    if (adopted.size() == kMaxAdoptions) return false;
+    std::uint64_t total_ns = clock.monotonic_ns() - iteration_began_ns +
+                             other.expected_ns.load(std::memory_order_relaxed);
+    for (const Impl* const each : adopted)
+        if (each != nullptr) total_ns += each->expected_ns.load(std::memory_order_relaxed);
+    if (total_ns > kMaxAdoptingNs) return false;
+    adopted.push_back(&other);
+    return true;
+}
+
+// The work can adopt further loops, such as the one that sends its reply.
+void AsioLoop::Impl::run_adopted() {
+    for (std::size_t at = 0; at < adopted.size(); ++at) {
+        Impl& other = *std::exchange(adopted[at], nullptr);
+        const bool is_late = clock.monotonic_ns() - iteration_began_ns > kMaxAdoptingNs;
+        if (is_late || !other.running_mutex.try_lock()) {
+            other.wake();
+            continue;
+        }
+        const Scope scope(&other.loop);
+        const bool has_more = other.run_posted_timed();
+        other.running_mutex.unlock();
+        if (has_more) other.schedule();
+    }
+    adopted.clear();
 }
 
 // --- timers ---
@@ -225,9 +328,9 @@ void AsioLoop::Impl::arm(std::uint64_t now_ns) {
     alarm_ns = std::min(timers.begin()->first, now_ns + kLongestNs);
     const std::uint64_t wait_ns = alarm_ns > now_ns ? alarm_ns - now_ns : 0;
     alarm.expires_after(std::chrono::nanoseconds(wait_ns));
-    alarm.async_wait([this](const asio::error_code& error) {
+    alarm.async_wait(loop.serving([this](const asio::error_code& error) {
         if (!error) run_due();  // Else it was set anew.
-    });
+    }));
 }
 
 void AsioLoop::Impl::run_due() {
@@ -280,12 +383,12 @@ void AsioLoop::unwatch(int fd) {
 void AsioLoop::Impl::wait_readable(const std::shared_ptr<Watched>& one) {
     one->descriptor.async_wait(
         asio::posix::stream_descriptor::wait_read,
-        [this, weak = std::weak_ptr<Watched>(one)](const asio::error_code& error) {
+        loop.serving([this, weak = std::weak_ptr<Watched>(one)](const asio::error_code& error) {
             const std::shared_ptr<Watched> still = weak.lock();
             if (still == nullptr || error || !still->descriptor.is_open()) return;
-            serve(still->readable);
+            still->readable();
             if (still->descriptor.is_open()) wait_readable(still);
-        });
+        }));
 }
 
 // --- signals ---
@@ -304,11 +407,11 @@ void AsioLoop::watch_signals(const std::vector<int>& signals, std::function<void
 }
 
 void AsioLoop::Impl::wait_for_signal() {
-    signals->async_wait([this](const asio::error_code& error, int signal) {
+    signals->async_wait(loop.serving([this](const asio::error_code& error, int signal) {
         if (error) return;
         wait_for_signal();
         on_signal(signal);
-    });
+    }));
 }
 
 }  // namespace walrus::net

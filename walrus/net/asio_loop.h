@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <memory>
+#include <utility>
 #include <vector>
 
 #include "walrus/base/clock.h"
@@ -18,10 +19,19 @@ class SocketPoll;
 
 // Work that was posted and timers that are set when the loop is destroyed never run.  What uses the
 // loop (a FrameServer) must be gone before it.
+//
+// Waking a thread costs more than a small request does.  The thread of a loop in a group therefore
+// runs the work that it has posted to an idle loop of that group itself, if such work has recently
+// been short.  A loop's work still runs in order and never concurrently, but not always on the
+// same thread.  Long work wakes the loop's own thread, so busy loops run in parallel.
 class AsioLoop final : public Loop {
 public:
     explicit AsioLoop(Clock& clock = system_clock());
     ~AsioLoop() override;
+
+    // Joins the group that `group` identifies.  Call it before any of the group's loops runs.  All
+    // of them must have stopped before one is destroyed, and none may wait for another.
+    void join_group(const void* group);
 
     // Serves until stop(); the calling thread is the loop.
     void run();
@@ -33,6 +43,7 @@ public:
 
     void post(std::function<void()> work) override;
     void post_with_owner(std::shared_ptr<const void> owner, std::function<void()> work) override;
+    void dispatch(std::function<void()> work) override;
     TimerId after_ms(std::uint64_t delay_ms, std::function<void()> work) override;
     void cancel(TimerId timer) override;
     bool watch(int fd, std::function<void()> readable) override;
@@ -43,9 +54,26 @@ public:
     // For this room only.
     asio::io_context& context();
     SocketPoll& sockets();
+    // Returns a handler for asio that runs `handler` as work of this loop, and then the work that
+    // it has posted.  Every handler of context() needs this.
+    template <class Handler>
+    auto serving(Handler handler) {
+        return [this, handler = std::move(handler)](const auto&... results) mutable {
+            begin_iteration();
+            {
+                Handler destroyed_on_the_loop = std::move(handler);
+                destroyed_on_the_loop(results...);
+            }
+            end_iteration();
+        };
+    }
 
 private:
     struct Impl;
+
+    void begin_iteration();
+    void end_iteration();
+
     std::unique_ptr<Impl> impl_;
 };
 

@@ -6,9 +6,10 @@
 
 namespace walrus::net {
 
-IoLoops::IoLoops(std::uint32_t count) {
+IoLoops::IoLoops(std::uint32_t count, Clock& clock) {
+    for (std::uint32_t i = 0; i < count; ++i) loops_.emplace_back(clock).join_group(this);
     for (std::uint32_t number = 1; number <= count; ++number)
-        threads_.emplace_back([&loop = loops_.emplace_back(), number] {
+        threads_.emplace_back([&loop = loops_[number - 1], number] {
             set_thread_name(("event-loop-" + std::to_string(number)).c_str());
             loop.run();
         });

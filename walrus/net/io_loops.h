@@ -10,10 +10,12 @@
 
 namespace walrus::net {
 
+// They form a group (asio_loop.h).  The main loop stays outside it, so that Raft never waits for
+// the work of a shard.
 class IoLoops {
 public:
     // Starts `count` loops on threads named event-loop-1, event-loop-2, and so on.
-    explicit IoLoops(std::uint32_t count);
+    explicit IoLoops(std::uint32_t count, Clock& clock = system_clock());
     // Stops the loops, and waits for their threads.
     ~IoLoops();
     IoLoops(const IoLoops&) = delete;

@@ -92,10 +92,10 @@ Error Listener::listen_error(const asio::error_code& error) const {
 void Listener::wait() {
     if (!acceptor_) return;
     acceptor_->async_wait(tcp::acceptor::wait_read,
-                          [weak = weak_from_this()](const asio::error_code& error) {
+                          loop_.serving([weak = weak_from_this()](const asio::error_code& error) {
                               const auto self = weak.lock();
                               if (self != nullptr && !error) self->accept_some();
-                          });
+                          }));
 }
 
 void Listener::accept_some() {

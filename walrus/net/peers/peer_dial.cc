@@ -1,8 +1,6 @@
 #include "walrus/net/peers/peer_dial.h"
 
-#include <asio/connect.hpp>
 #include <utility>
-#include <vector>
 
 #include "walrus/base/text.h"
 
@@ -43,26 +41,34 @@ void PeerDial::resolve(Resolver& resolver, std::uint64_t timeout_ms) {
 }
 
 void PeerDial::connect(const IpAddresses& addresses, std::uint16_t port, std::uint64_t timeout_ms) {
-    std::vector<tcp::endpoint> found;
     for (const std::string& text : addresses) {
         asio::error_code malformed;
         const auto address = asio::ip::make_address(text, malformed);
-        if (!malformed) found.emplace_back(address, port);
+        if (!malformed) endpoints_.emplace_back(address, port);
     }
     timer_ = loop_.after_ms(timeout_ms, [self = shared_from_this()] {
         self->finish(self->error_of(Errc::kTimeout, "no response"));
     });
     socket_.emplace(loop_.context());
-    asio::async_connect(
-        *socket_, found, [self = shared_from_this()](const asio::error_code& error, const auto&) {
-            if (!self->done_) return;
-            if (error) {
-                const bool is_refused = error == asio::error::connection_refused;
-                return self->finish(
-                    self->error_of(is_refused ? Errc::kNotFound : Errc::kIo, error.message()));
-            }
-            self->finish(std::move(*self->socket_));
-        });
+    if (!endpoints_.empty()) return connect_to(0);
+    loop_.post([self = shared_from_this()] {
+        self->finish(self->error_of(Errc::kIo, "the host has no usable address"));
+    });
+}
+
+// Between two addresses, asio::async_connect() would use the socket outside the loop's work.
+void PeerDial::connect_to(std::size_t index) {
+    socket_->async_connect(endpoints_[index], loop_.serving([self = shared_from_this(),
+                                                             index](const asio::error_code& error) {
+        if (!self->done_) return;
+        if (!error) return self->finish(std::move(*self->socket_));
+        if (index + 1 < self->endpoints_.size()) {
+            self->socket_.emplace(self->loop_.context());
+            return self->connect_to(index + 1);
+        }
+        const bool is_refused = error == asio::error::connection_refused;
+        self->finish(self->error_of(is_refused ? Errc::kNotFound : Errc::kIo, error.message()));
+    }));
 }
 
 void PeerDial::finish(Result<tcp::socket> result) {

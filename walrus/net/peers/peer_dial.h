@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "walrus/base/result.h"
 #include "walrus/net/asio_loop.h"
@@ -34,12 +35,15 @@ public:
 private:
     void resolve(Resolver& resolver, std::uint64_t timeout_ms);
     void connect(const IpAddresses& addresses, std::uint16_t port, std::uint64_t timeout_ms);
+    // Tries this endpoint, and then the later ones.
+    void connect_to(std::size_t index);
     void finish(Result<asio::ip::tcp::socket> result);
     Error error_of(Errc code, const std::string& cause) const;
 
     AsioLoop& loop_;
     const std::string address_;
     Done done_;  // Null: over.
+    std::vector<asio::ip::tcp::endpoint> endpoints_;
     std::optional<asio::ip::tcp::socket> socket_;
     TimerId timer_ = 0;
 };

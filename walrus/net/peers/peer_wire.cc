@@ -8,7 +8,6 @@
 #include <array>
 #include <asio/buffer.hpp>
 #include <asio/error.hpp>
-#include <asio/post.hpp>
 #include <utility>
 
 #include "walrus/base/printable.h"
@@ -54,10 +53,11 @@ void PeerWire::start(PeerWireUser& user, std::unique_ptr<TlsStream> tls) {
 // --- in ---
 
 void PeerWire::wait_readable() {
-    socket_->async_wait(asio::ip::tcp::socket::wait_read,
-                        [self = shared_from_this()](const asio::error_code& error) {
-                            if (self->socket_ && !error) self->on_readable();
-                        });
+    socket_->async_wait(
+        asio::ip::tcp::socket::wait_read,
+        context_->loop.serving([self = shared_from_this()](const asio::error_code& error) {
+            if (self->socket_ && !error) self->on_readable();
+        }));
 }
 
 void PeerWire::on_readable() {
@@ -78,8 +78,8 @@ void PeerWire::on_readable() {
 }
 
 void PeerWire::read_later() {
-    asio::post(context_->loop.context(), [self = shared_from_this()] {
-        if (self->socket_) self->on_readable();
+    context_->loop.post_with_owner(shared_from_this(), [this] {
+        if (socket_) on_readable();
     });
 }
 
@@ -236,9 +236,9 @@ void PeerWire::greet(PeerFrameKind kind, std::uint8_t channel, std::string paylo
 
 void PeerWire::flush_later() {
     if (waits_writable_ || std::exchange(flush_is_due_, true)) return;
-    asio::post(context_->loop.context(), [self = shared_from_this()] {
-        self->flush_is_due_ = false;
-        if (self->socket_ && !self->waits_writable_) self->flush();
+    context_->loop.post_with_owner(shared_from_this(), [this] {
+        flush_is_due_ = false;
+        if (socket_ && !waits_writable_) flush();
     });
 }
 
@@ -271,11 +271,12 @@ std::size_t PeerWire::write_some(std::span<const Bytes> pieces, asio::error_code
 
 void PeerWire::wait_writable() {
     waits_writable_ = true;
-    socket_->async_wait(asio::ip::tcp::socket::wait_write,
-                        [self = shared_from_this()](const asio::error_code& error) {
-                            self->waits_writable_ = false;
-                            if (self->socket_ && !error) self->flush();
-                        });
+    socket_->async_wait(
+        asio::ip::tcp::socket::wait_write,
+        context_->loop.serving([self = shared_from_this()](const asio::error_code& error) {
+            self->waits_writable_ = false;
+            if (self->socket_ && !error) self->flush();
+        }));
 }
 
 // --- the end ---
