@@ -109,11 +109,12 @@ bool Connection::read_some() {
         tls_ != nullptr ? tls_->read_some(space, error) : socket_.read_some(space, error);
     if (!finish_read(bytes, error)) return false;
     if (may_speak_tls_) hear_first_bytes();
-    return tls_ != nullptr || bytes == space.size();
+    return tls_ != nullptr ? read_on_ == ReadOn::kAtOnce : bytes == space.size();
 }
 
 bool Connection::finish_read(std::size_t bytes, const std::error_code& error) {
     if (tls_ != nullptr) note_read_on(error);
+    if (tls_ != nullptr && !error && tls_->is_drained()) read_on_ = ReadOn::kReadable;
     if (bytes > 0) {
         in_.commit(bytes);
         host_.counters().received_bytes += bytes;

@@ -123,7 +123,7 @@ bool PeerWire::read_some() {
     context_->stats.received_bytes += bytes;
     last_sign_ms_ = context_->loop.now_ms();
     take_frames();
-    return tls_ != nullptr || bytes == space.size();
+    return tls_ != nullptr ? !tls_->is_drained() : bytes == space.size();
 }
 
 void PeerWire::on_error(const asio::error_code& error) {

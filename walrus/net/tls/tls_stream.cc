@@ -157,6 +157,10 @@ std::size_t TlsStream::read_some(MutableBytes space, std::error_code& error) {
     return bytes;
 }
 
+bool TlsStream::is_drained() const {
+    return socket_.was_emptied && SSL_has_pending(ssl_.get()) == 0;
+}
+
 std::size_t TlsStream::write_some(std::span<const Bytes> pieces, std::error_code& error) {
     RecordSplitter splitter(pieces);
     std::size_t total = 0;
@@ -306,6 +310,7 @@ int TlsStream::read_socket(BIO* bio, char* data, int size) {
         return static_cast<int>(bytes);
     }
     const ssize_t bytes = ::recv(socket.fd, data, static_cast<std::size_t>(size), 0);
+    socket.was_emptied = bytes < size;
     if (bytes > 0) return static_cast<int>(bytes);
     if (bytes < 0 && may_try_again(errno))
         BIO_set_retry_read(bio);

@@ -53,8 +53,11 @@ public:
     std::string channel_binding() const;
     // Until it is open.
     void shake_hands(std::error_code& error);
-    // What was read ahead does not make the socket readable: read until it would block.
+    // What was read ahead does not make the socket readable: read until it would block, or until
+    // is_drained().
     std::size_t read_some(MutableBytes space, std::error_code& error);
+    // Returns true if nothing is read ahead and the last read emptied the socket.
+    bool is_drained() const;
     // Sends the beginning of `pieces`, and returns its size.  The next call must begin with the
     // bytes that were not taken, because some of them may already be encrypted.
     std::size_t write_some(std::span<const Bytes> pieces, std::error_code& error);
@@ -79,6 +82,7 @@ private:
         std::uint64_t written_bytes = 0;
         // Another record follows immediately, so the kernel may wait for it to fill a packet.
         bool has_more = false;
+        bool was_emptied = false;  // The last recv() returned less than it could have.
     };
     struct Free {
         void operator()(ssl_st* ssl) const;

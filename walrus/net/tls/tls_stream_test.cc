@@ -111,6 +111,24 @@ TEST_F(KeyTest, PiecesOfAnySizeArriveInOrderThroughASocketThatIsOftenFull) {
     EXPECT_GT(updates_, 0);
 }
 
+// Otherwise, the reader would wait for a socket that does not become readable.
+TEST_F(KeyTest, AStreamIsDrainedOnlyWhenNothingIsReadAhead) {
+    send(*from_, *to_, "the handshake is over");
+    EXPECT_TRUE(to_->is_drained());
+    for (const char* const text : {"ab", "c"}) {
+        const Bytes record = as_bytes(std::string_view(text));
+        ASSERT_EQ(from_->write_some({&record, 1}, error_), record.size());
+    }
+    constexpr std::size_t kRecordOverheadBytes = 22;
+    while (listener_.available() < 3 + 2 * kRecordOverheadBytes) {
+    }
+    std::array<std::byte, 1> letter{};
+    for (const bool is_last : {false, false, true}) {
+        ASSERT_EQ(to_->read_some(letter, error_), 1U);
+        EXPECT_EQ(to_->is_drained(), is_last);
+    }
+}
+
 TEST_F(KeyTest, TheKernelDoesNotHoldBackTheLastRecordOfAWrite) {
     dialer_.set_option(asio::ip::tcp::no_delay(true));
     const std::string text(10'000, 'x');
