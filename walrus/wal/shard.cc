@@ -328,6 +328,7 @@ void Shard::note_pending(TopicState& topic, Lsn end, std::uint64_t group) {
 Result<Shard::Appended> Shard::append_locked(MutexLock& lock, std::string_view name,
                                              const BatchSource& source, bool waits,
                                              Admission admission) {
+    if (admission == Admission::kData) writer_->throttle(lock);
     const Result<TopicState*> found =
         find_or_create(lock, name, full_frame_size(source.body_length()), admission);
     if (!found) return found.error();

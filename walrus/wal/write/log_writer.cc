@@ -12,8 +12,8 @@ namespace walrus::wal {
 namespace {
 
 // What is written between two flushes of a class that waits for none, as a part of the ring.  The
-// more, the longer a flush, and appends wait behind it: 40 ms at worst for half a ring, 200 ms for
-// a whole file.
+// more, the longer a flush, and the ring has to absorb the appends meanwhile: 40 ms at worst for
+// half a ring, 200 ms for a whole file.
 constexpr std::uint64_t kFlushesPerRing = 2;
 
 }  // namespace
@@ -26,6 +26,7 @@ LogWriter::LogWriter(LogWriterConfig config, LogFiles& files, env::MappedRing& r
       owner_(owner),
       staging_(ring, files.config().file_size),
       supply_(files, state_, config.threading),
+      throttle_(ring.size()),
       committer_(*this, std::move(queue)) {}
 
 LogWriter::~LogWriter() {
@@ -154,13 +155,26 @@ Status LogWriter::wait_for_space(MutexLock& lock, std::uint64_t size) {
     return status;
 }
 
-// As wait_for_space, without waiting.
-Error LogWriter::refuse_for_space() {
+// Makes the committer write the staged blocks, even if they are few.
+void LogWriter::ask_for_space() {
     ++stats_.ring_waits;
     room_wanted_ = true;
     committer_.interrupt_wait();
     committer_.kick();
+}
+
+// As wait_for_space, without waiting.
+Error LogWriter::refuse_for_space() {
+    ask_for_space();
     return {Errc::kBusy, "staging ring: full"};
+}
+
+// In durability class disk, the acknowledgement waits for the disk in any case.
+void LogWriter::throttle(MutexLock& lock) {
+    if (syncs_every_group() || inline_mode() || !throttle_.is_due(staging_.end(), written_)) return;
+    if (!state_.is_running() || !room_) return;
+    ask_for_space();
+    throttle_.pause(lock, staging_.end(), written_);
 }
 
 // Without threads every call is an attempt; otherwise the committer makes them.

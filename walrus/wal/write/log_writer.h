@@ -24,6 +24,7 @@
 #include "walrus/env/env.h"
 #include "walrus/wal/log_files.h"
 #include "walrus/wal/options.h"
+#include "walrus/wal/write/append_throttle.h"
 #include "walrus/wal/write/commit_groups.h"
 #include "walrus/wal/write/committer.h"
 #include "walrus/wal/write/file_supply.h"
@@ -104,6 +105,9 @@ public:
     Status state() const { return state_.status(); }  // ok, kPoisoned or kClosed.
     Status space() const;                             // ok or kNoSpace: see space_of().
 
+    // Pauses briefly if the ring is nearly full (append_throttle.h).  An append that may block calls
+    // it before reserve().
+    void throttle(MutexLock& lock);
     // Waits until a frame of `size` bytes fits, rolling to the next file when it must.  Afterwards
     // and until the lock is released, that much may be staged.
     Status reserve(MutexLock& lock, std::uint64_t size, Admission admission);
@@ -148,6 +152,7 @@ private:
     Lsn floor() const;
     bool fits(std::uint64_t size) const;
     Status wait_for_space(MutexLock& lock, std::uint64_t size);
+    void ask_for_space();
     Error refuse_for_space();
     bool try_for_room(MutexLock& lock);
     Status roll();
@@ -194,6 +199,7 @@ private:
     WritePipeline pipeline_;
     FileSupply supply_;
     ZeroFiller filler_;
+    AppendThrottle throttle_;
 
     // Invariant: written_ <= pipeline_.submitted() <= staging_.end(), and durable() runs behind
     // written_ but for the block that start() found partly filled.
@@ -205,7 +211,7 @@ private:
 
     bool deliver_due_ = false;  // progressed() was called, deliver() not yet.
     std::uint64_t space_waiters_ = 0;
-    bool room_wanted_ = false;  // By somebody who was refused and will come again.
+    bool room_wanted_ = false;  // By an appender that was rejected or is pausing.
     std::uint64_t progress_waiters_ = 0;
     Lsn sync_target_;  // Everything before it shall become durable.
     std::uint64_t next_interval_ns_ = 0;

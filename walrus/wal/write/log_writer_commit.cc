@@ -100,6 +100,7 @@ void LogWriter::retire_done_pieces() {
     if (!room_ && !held_) resume();
     owner_.progressed();
     deliver_due_ = true;
+    throttle_.note_written(staging_.end(), written_);
     if (space_waiters_ > 0) space_.notify_all();
     if (progress_waiters_ > 0) progress_.notify_all();
     const bool has_switched = files_.number_of(written_) != file_before;
