@@ -43,7 +43,7 @@ struct ShardConfig {
 };
 
 // Transfers of a log in flight at a time.
-inline constexpr std::size_t kQueueDepth = 4;
+inline constexpr std::size_t kQueueDepth = QueueDepth::kMax;
 
 // Thread-safe.  Methods are those of the facade, which documents them.
 class Shard final : public LogOwner, private Chores {

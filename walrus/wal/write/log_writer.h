@@ -28,6 +28,7 @@
 #include "walrus/wal/write/commit_groups.h"
 #include "walrus/wal/write/committer.h"
 #include "walrus/wal/write/file_supply.h"
+#include "walrus/wal/write/queue_depth.h"
 #include "walrus/wal/write/staging.h"
 #include "walrus/wal/write/unwritten_tail.h"
 #include "walrus/wal/write/write_pipeline.h"
@@ -105,8 +106,8 @@ public:
     Status state() const { return state_.status(); }  // ok, kPoisoned or kClosed.
     Status space() const;                             // ok or kNoSpace: see space_of().
 
-    // Pauses briefly if the ring is nearly full (append_throttle.h).  An append that may block calls
-    // it before reserve().
+    // Pauses briefly if the ring is nearly full (append_throttle.h).  An append that may block
+    // calls it before reserve().
     void throttle(MutexLock& lock);
     // Waits until a frame of `size` bytes fits, rolling to the next file when it must.  Afterwards
     // and until the lock is released, that much may be staged.
@@ -197,6 +198,7 @@ private:
     WriterState state_;
     CommitGroups groups_;
     WritePipeline pipeline_;
+    QueueDepth depth_;
     FileSupply supply_;
     ZeroFiller filler_;
     AppendThrottle throttle_;

@@ -10,7 +10,6 @@ namespace {
 
 // Below this a class that does not wait for the disk keeps staging.
 constexpr std::uint64_t kWriteUnit = 1 << 20;
-constexpr std::size_t kGroupsInFlight = 2;
 constexpr std::size_t kCallbacksAtOnce = 64;
 constexpr std::size_t kPiecesInFlight = 4;
 
@@ -24,8 +23,10 @@ bool LogWriter::piece_worthwhile() const {
     if (empty) return false;
     if (syncs_every_group()) {
         if (pipeline_.is_idle()) return true;
-        return pipeline_.in_flight() < kGroupsInFlight &&
-               (pipeline_.has_boundary() || staged_bytes() >= CommitGroups::kLargeBytes);
+        if (pipeline_.in_flight() < QueueDepth::kMin)
+            return pipeline_.has_boundary() || staged_bytes() >= CommitGroups::kLargeBytes;
+        // Smaller writes would spend the disk's operations per second on less data.
+        return pipeline_.in_flight() < depth_.limit() && staged_bytes() >= WritePipeline::kMaxPiece;
     }
     if (pipeline_.in_flight() >= kPiecesInFlight) return false;
     if (pipeline_.has_boundary() || sync_target_ > pipeline_.submitted()) return true;
@@ -62,6 +63,8 @@ Status LogWriter::begin_piece(WritePiece& piece) {
     const bool syncs = syncs_every_group() && !mutant_on(Defect::kAckBeforeSync);
     request.durability = syncs ? env::Durability::kData : env::Durability::kNone;
     request.status = {};
+    if (syncs && request.bytes.size() == WritePipeline::kMaxPiece)
+        piece.started_ns = config_.clock->monotonic_ns();
     return {};
 }
 
@@ -75,6 +78,9 @@ void LogWriter::finish_piece(WritePiece& piece, const Status& status) {
     } else if (!status) {
         poison(status.error());
     } else if (piece.end > piece.begin) {
+        if (piece.started_ns)
+            depth_.note_completion(config_.clock->monotonic_ns() - *piece.started_ns,
+                                   pipeline_.in_flight());
         ++stats_.writes;
         stats_.written_bytes += piece.end - piece.begin;
         if (syncs_every_group())

@@ -18,6 +18,7 @@ WritePiece& WritePipeline::cut(Lsn end) {
     piece->end = whole ? limit.end : submitted_ + kMaxPiece;
     piece->next_begin = whole ? limit.next_begin : piece->end;
     piece->group = whole ? limit.group : 0;
+    piece->started_ns.reset();
     piece->done = piece->refused = false;
     submitted_ = piece->next_begin;
     if (whole && !boundaries_.empty()) boundaries_.pop_front();

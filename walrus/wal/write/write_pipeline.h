@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "walrus/base/ring_queue.h"
@@ -17,6 +18,8 @@ struct WritePiece {
     Lsn end;
     Lsn next_begin;
     std::uint64_t group = 0;  // The commit group that ends with this piece, or 0.
+    // When a synced write of the largest size was started.  Other writes are not timed.
+    std::optional<std::uint64_t> started_ns;
     bool done = false;
     bool refused = false;  // The disk had no space for it.
     std::shared_ptr<LogFile> file;
