@@ -42,7 +42,7 @@ if(WALRUS_BUILD_TESTS)
   walrus_test(walrus_wal_stress_test LABEL stress
               SOURCES concurrency_test.cc driver_test.cc first_file_test.cc wal_model_test.cc
                       read/read_cache_test.cc read/speculation_budget_test.cc
-                      rewrite/rewrite_pacer_test.cc
+                      rewrite/rewrite_pacer_test.cc write/disk_speed_test.cc
               DEPS walrus::wal walrus::testing)
 
   add_executable(walrus_wal_kill_child testing/kill_child.cc)
