@@ -1,5 +1,8 @@
 #include "walrus/broker/transactions/pending_offsets.h"
 
+#include <algorithm>
+#include <iterator>
+
 #include "walrus/broker/notes.h"
 #include "walrus/broker/transactions/transaction.h"
 
@@ -20,15 +23,17 @@ bool was_accepted_before(const cluster::CursorCommit& left, const cluster::Curso
 
 }  // namespace
 
+// A wide transaction is stored several times with the same keys, so only the difference is applied.
 void PendingOffsets::update(const std::string& name, std::set<Key> keys) {
-    if (const auto before = keys_.extract(name)) {
-        for (const Key& key : before.mapped()) {
-            const auto names = names_.find(key);
-            names->second.erase(name);
-            if (names->second.empty()) names_.erase(names);
-        }
+    std::set<Key> before;
+    if (const auto known = keys_.extract(name)) before = std::move(known.mapped());
+    std::vector<Key> changed;
+    std::ranges::set_symmetric_difference(before, keys, std::back_inserter(changed));
+    for (Key& key : changed) {
+        const auto names = names_.try_emplace(std::move(key)).first;
+        if (names->second.erase(name) == 0) names->second.insert(name);
+        if (names->second.empty()) names_.erase(names);
     }
-    for (const Key& key : keys) names_[key].insert(name);
     if (!keys.empty()) keys_.emplace(name, std::move(keys));
 }
 

@@ -276,7 +276,7 @@ void TransactionCoordinator::set_stored(const std::string& name, Active& active,
 void TransactionCoordinator::index_offsets(const std::string& name, const Transaction& stored) {
     std::set<PendingOffsets::Key> keys;
     for (const cluster::CursorCommit& offset : stored.offsets)
-        keys.emplace(offset.consumer, offset.topic);
+        keys.emplace_hint(keys.end(), offset.consumer, offset.topic);
     for (const Request& request : active_.at(name).requests)
         keys.insert(request.offsets.begin(), request.offsets.end());
     pending_.update(name, std::move(keys));
