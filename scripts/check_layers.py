@@ -65,7 +65,7 @@ LIBRARIES = {
     "hiredis/": ("compare/command/native/*",),
     "histedit": ("walrus/client/cli/*",),
     "httplib": ("harness/worker/worker_server.cc", "*_test.cc"),
-    "isa-l": ("walrus/base/*",),
+    "isa-l": ("walrus/base/*", "walrus/records/*"),
     "librdkafka/": ("walrus/client/*", "compare/kafka/*", "*_test.cc"),
     "liburing": ("walrus/env/*",),
     "lz4": ("walrus/records/*",),

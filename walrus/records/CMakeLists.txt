@@ -6,13 +6,14 @@ walrus_room(records
           key_digest.h legacy_messages.h
   SOURCES batch.cc batch_check.cc batch_copy.cc chain_hash.cc compress.cc compression.cc
           producer_table.cc record_batch.cc record_batch_builder.cc record_reader.cc record_scan.cc
-          sparse_writer.cc transaction_ledger.cc key_digest.cc legacy_messages.cc
+          sparse_writer.cc transaction_ledger.cc key_digest.cc legacy_messages.cc gzip_reader.cc
   DEPS    walrus::base
   PRIVATE_DEPS PkgConfig::liblz4 PkgConfig::libzstd walrus::snappy PkgConfig::xxhash
-               PkgConfig::zlib fmt::fmt
+               PkgConfig::isal PkgConfig::zlib fmt::fmt
   TESTS   batch_check_test.cc batch_copy_test.cc compression_test.cc producer_table_test.cc
           record_batch_test.cc record_reader_test.cc record_scan_test.cc legacy_messages_test.cc
+          gzip_reader_test.cc
   TEST_DEPS walrus::testing PkgConfig::liblz4 PkgConfig::libzstd walrus::snappy
-            PkgConfig::zlib
+            PkgConfig::isal PkgConfig::zlib
   FUZZERS record_batch_fuzz.cc
 )

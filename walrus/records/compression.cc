@@ -2,15 +2,14 @@
 
 #include <lz4frame.h>
 #include <snappy.h>
-#include <zlib.h>
 #include <zstd.h>
 
 #include <algorithm>
 #include <array>
-#include <limits>
 #include <utility>
 
 #include "walrus/base/big_endian.h"
+#include "walrus/records/gzip_reader.h"
 
 namespace walrus::records {
 namespace {
@@ -68,31 +67,23 @@ private:
 
 class Gunzip final : public Decompressor {
 public:
-    Gunzip(Bytes input, std::size_t max_bytes) : Decompressor(max_bytes) {
-        constexpr int kGzipOnly = 16 + MAX_WBITS;
-        if (input.size() > std::numeric_limits<uInt>::max()) return;
-        is_sound_ = inflateInit2(&stream_, kGzipOnly) == Z_OK;
-        stream_.next_in = reinterpret_cast<Bytef*>(const_cast<std::byte*>(input.data()));
-        stream_.avail_in = static_cast<uInt>(input.size());
+    Gunzip(Bytes input, std::size_t max_bytes)
+        : Decompressor(max_bytes), reader_(std::move(spare_context<Context>())) {
+        if (reader_ == nullptr) reader_ = std::make_unique<GzipReader>();
+        reader_->start(input);
     }
-    ~Gunzip() override { inflateEnd(&stream_); }
+    // GzipReader::start() resets the reader, so it is kept after an error too.
+    ~Gunzip() override { spare_context<Context>() = std::move(reader_); }
 
 private:
     Result<Bytes> make_piece() override {
-        if (!is_sound_) return corrupt("gzip");
-        if (step_ == Z_STREAM_END) return Bytes{};
-        stream_.next_out = reinterpret_cast<Bytef*>(piece_.data());
-        stream_.avail_out = static_cast<uInt>(kPiece);
-        while (step_ == Z_OK && stream_.avail_out != 0) step_ = inflate(&stream_, Z_NO_FLUSH);
-        if (step_ != Z_OK && step_ != Z_STREAM_END) return corrupt("gzip");
-        if (step_ == Z_STREAM_END && stream_.avail_in != 0) return corrupt("gzip");
-        return piece_.first(kPiece - stream_.avail_out);
+        const std::optional<Bytes> piece = reader_->next();
+        if (!piece) return corrupt("gzip");
+        return *piece;
     }
 
-    z_stream stream_{};
-    bool is_sound_ = false;
-    int step_ = Z_OK;
-    PieceBuffer piece_;
+    using Context = std::unique_ptr<GzipReader>;
+    Context reader_;
 };
 
 // snappy-java: magic, two version numbers, then blocks, each behind its length.
