@@ -313,10 +313,11 @@ Result<std::optional<RecordTime>> find_record(const RecordBatchView& batch, std:
         return batch_layout::wrapping_add(batch.base_timestamp(), deltas.timestamp);
     };
     WALRUS_RETURN_IF_ERROR(walk(batch, max_bytes, [&](const Deltas& deltas) {
+        // Distances are compared, because a producer's base offset may be close to wrapping around.
         const std::int64_t offset = batch_layout::wrapping_add(batch.base_offset(), deltas.offset);
-        const std::int64_t last = batch_layout::wrapping_add(offset, deltas.alike);
-        if (last >= from && time_of(deltas) >= timestamp_ms)
-            found = RecordTime{std::max(offset, from), time_of(deltas)};
+        const std::int64_t skipped = batch_layout::wrapping_subtract(from, offset);
+        if (skipped <= deltas.alike && time_of(deltas) >= timestamp_ms)
+            found = RecordTime{skipped > 0 ? from : offset, time_of(deltas)};
         return !found;
     }));
     return found;

@@ -224,14 +224,14 @@ void PartitionReader::offset_at(std::int64_t timestamp_ms, TimeCallback done) {
     if (const Status status = partition_.usable(); !status) return done(status.error());
     const Offset start = partition_.topic()->log_start_offset();
     auto search = [self = kept(), timestamp_ms,
-                   done = std::move(done)](const Result<Offset>& from) {
+                   done = std::move(done)](const Result<Offset>& from) mutable {
         if (!from) return done(from.error());
         if (const Status status = self->partition_.usable(); !status) return done(status.error());
         SearchRange range = self->prepare_time_search();
         range.from = std::max(range.from, *from);
-        search_time(self->partition_,
+        search_time(self->core_, self->partition_,
                     {self->times_, self->core_.fine_times, self->partition_.place().topic}, range,
-                    timestamp_ms, done);
+                    timestamp_ms, std::move(done));
     };
     if (!partition_.topic()->is_remote(start)) return search(start);
     const Result<RemoteReader*> remote = RemoteReader::of(core_);

@@ -4,7 +4,9 @@
 #include <memory>
 #include <utility>
 
-#include "walrus/broker/partition/batch_cursor.h"
+#include "walrus/broker/partition/partition.h"
+#include "walrus/broker/partition/reader.h"
+#include "walrus/records/batch_layout.h"
 #include "walrus/records/record_scan.h"
 
 namespace walrus::broker {
@@ -14,11 +16,13 @@ namespace {
 constexpr std::uint64_t kFirstRead = TimeIndex::kStretchBytes / 8;
 constexpr std::uint64_t kMostRead = 4 * kFirstRead;
 
+// Reads the stored batches in place.  A fetch would copy each batch to give it its offset.
 class TimeSearch : public std::enable_shared_from_this<TimeSearch> {
 public:
-    TimeSearch(Partition& partition, TimeIndexes indexes, SearchRange range,
+    TimeSearch(Core& core, ClusterPartition& partition, TimeIndexes indexes, SearchRange range,
                std::int64_t timestamp_ms, TimeCallback done)
-        : partition_(partition),
+        : core_(core),
+          partition_(partition.kept()),
           indexes_(indexes),
           start_(range.from),
           end_(range.end),
@@ -36,6 +40,11 @@ public:
 
 private:
     void read() {
+        const PartitionPlace& place = partition_->place();
+        const cluster::Topic* const metadata = core_.topic(place.topic);
+        if (const Status status = core_.leadership(metadata, place.name); !status)
+            return done_(status.error());
+        at_ = std::max(at_, metadata->log_start_offset());
         const TimeIndex* const fine = indexes_.fine.find(indexes_.partition);
         for (Offset before{UINT64_MAX}; std::exchange(before, at_) != at_;) {
             at_ = indexes_.coarse.skip_older(at_, timestamp_ms_);
@@ -46,28 +55,26 @@ private:
         const std::uint64_t bytes =
             known != nullptr ? std::min(known->size_bytes, kFirstRead)
                              : std::exchange(read_bytes_, std::min(2 * read_bytes_, kMostRead));
-        partition_.fetch(at_, bytes, [self = shared_from_this()](FetchedBatches batches) {
-            self->on_read(std::move(batches));
-        });
+        read_for_consumer(core_, {place.topic, at_, bytes, partition_},
+                          [self = shared_from_this()](const Result<Batches>& batches) {
+                              self->on_read(batches);
+                          });
     }
 
-    void on_read(FetchedBatches batches) {
-        const bool was_faster = !batches.status &&
-                                batches.status.error().code == Errc::kOutOfRange &&
-                                batches.log_start_offset > at_;  // Retention, or an operator.
-        if (was_faster) {
-            at_ = start_ = batches.log_start_offset;
-            return go_on();
+    void on_read(const Result<Batches>& batches) {
+        // Retention or an operator may have deleted records meanwhile.
+        if (const cluster::Topic* const metadata = core_.topic(partition_->place().topic))
+            start_ = std::max(start_, metadata->log_start_offset());
+        if (!batches) {
+            const bool is_deleted = batches.error().code == Errc::kOutOfRange && start_ > at_;
+            return is_deleted ? go_on() : done_(batches.error());
         }
-        if (!batches.status) return done_(batches.status.error());
-        start_ = std::max(start_, batches.log_start_offset);
+        ++core_.counters.fetches;
+        for (const member::ReadBatch& batch : *batches)
+            core_.counters.fetched_bytes += batch.data.size();
         const Offset before = at_;
-        BatchCursor cursor(std::move(batches));
-        for (;;) {
-            const auto batch = cursor.next();
-            if (!batch) return done_(batch.error());
-            if (!*batch) break;
-            const Result<std::optional<TimedOffset>> found = look_at(**batch);
+        for (const member::ReadBatch& batch : *batches) {
+            const Result<std::optional<TimedOffset>> found = look_at(batch);
             if (!found) return done_(found.error());
             if (*found) return done_(**found);
         }
@@ -76,23 +83,33 @@ private:
         go_on();
     }
 
-    Result<std::optional<TimedOffset>> look_at(const records::RecordBatchView& batch) {
-        const Offset end{static_cast<std::uint64_t>(batch.last_offset()) + 1};
+    Result<std::optional<TimedOffset>> look_at(const member::ReadBatch& stored) {
+        const auto parsed = records::RecordBatchView::parse_only(as_bytes(stored.data.text()));
+        if (!parsed) return parsed.error();
+        const records::RecordBatchView& batch = *parsed;
+        const Offset end = stored.offset + static_cast<std::uint64_t>(batch.offset_count());
         indexes_.fine.add(indexes_.partition,
                           {at_, end, batch.size_bytes(), batch.max_timestamp()});
         indexes_.coarse.add(at_, end, batch.size_bytes(), batch.max_timestamp());
         at_ = std::max(at_, end);
         if (batch.max_timestamp() < timestamp_ms_) return std::optional<TimedOffset>();
-        const auto found =
-            records::find_record(batch, static_cast<std::int64_t>(start_.value), timestamp_ms_);
+        // A stored batch still has the base offset that its producer sent, which can be any number.
+        const auto deleted =
+            static_cast<std::int64_t>(std::max(start_, stored.offset) - stored.offset);
+        const auto found = records::find_record(
+            batch, records::batch_layout::wrapping_add(batch.base_offset(), deleted),
+            timestamp_ms_);
         if (!found) return found.error();
         if (!*found) return std::optional<TimedOffset>();
-        const Offset offset{static_cast<std::uint64_t>((*found)->offset)};
+        const Offset offset =
+            stored.offset + static_cast<std::uint64_t>(records::batch_layout::wrapping_subtract(
+                                (*found)->offset, batch.base_offset()));
         if (offset >= end_) return std::optional(TimedOffset{end_, {}});
         return std::optional(TimedOffset{offset, (*found)->timestamp_ms});
     }
 
-    Partition& partition_;
+    Core& core_;
+    const std::shared_ptr<ClusterPartition> partition_;
     const TimeIndexes indexes_;
     Offset start_;  // Of the log, as far as is known.
     const Offset end_;
@@ -106,10 +123,11 @@ private:
 
 }  // namespace
 
-void search_time(Partition& partition, TimeIndexes indexes, SearchRange range,
+void search_time(Core& core, ClusterPartition& partition, TimeIndexes indexes, SearchRange range,
                  std::int64_t timestamp_ms, TimeCallback done) {
     indexes.coarse.trim(range.from);
-    std::make_shared<TimeSearch>(partition, indexes, range, timestamp_ms, std::move(done))->go_on();
+    std::make_shared<TimeSearch>(core, partition, indexes, range, timestamp_ms, std::move(done))
+        ->go_on();
 }
 
 }  // namespace walrus::broker

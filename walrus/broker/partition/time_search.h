@@ -8,6 +8,9 @@
 
 namespace walrus::broker {
 
+class ClusterPartition;
+struct Core;
+
 // Where to look: from the log's start up to the high watermark.
 struct SearchRange {
     Offset from;
@@ -21,8 +24,8 @@ struct TimeIndexes {
 };
 
 // Reads the parts of the partition that the indexes cannot rule out, and adds them to the indexes.
-// The partition and the indexes must outlive the search.
-void search_time(Partition& partition, TimeIndexes indexes, SearchRange range,
+// The search keeps the partition alive.  `core` and the indexes must outlive the search.
+void search_time(Core& core, ClusterPartition& partition, TimeIndexes indexes, SearchRange range,
                  std::int64_t timestamp_ms, TimeCallback done);
 
 }  // namespace walrus::broker

@@ -22,12 +22,13 @@ protected:
     }
     // One batch with a record for each time.
     void append(const std::string& topic, const std::vector<std::int64_t>& times,
-                std::size_t value_bytes = 1) {
+                std::size_t value_bytes = 1, std::int64_t base_offset = 0) {
         const std::string value(value_bytes, 'x');
         records::RecordBatchBuilder builder;
         for (const std::int64_t time : times)
             builder.add({.timestamp_ms = time, .value = as_bytes(value)});
-        const std::string batch = std::move(builder).finish();
+        std::string batch = std::move(builder).finish();
+        records::place_batch(std::as_writable_bytes(std::span(batch)), base_offset, -1);
         AppendResult result{.outcome = AppendOutcome::kFailed};
         world_.leader(topic);
         world_.partition(1, topic, 0)
@@ -68,7 +69,7 @@ protected:
 
 TEST_F(TimesTest, TheRecordIsFoundAndNotItsBatch) {
     create("t");
-    append("t", {10, 20, 30}, 5'000);  // It is fetched in two pieces.
+    append("t", {10, 20, 30}, 5'000);
     append("t", {5});
     append("t", {25, 15, 40});
     for (std::int64_t time = 0; time < 45; ++time) check(time);
@@ -88,6 +89,16 @@ TEST_F(TimesTest, ASearchReadsOneBatchOfWhatWasAppendedOrSearchedBefore) {
     world_.leader("t");
     EXPECT_GT(bytes_read_for(20), 21'000U);
     EXPECT_LT(bytes_read_for(19), 21'000U);
+}
+
+TEST_F(TimesTest, TheBaseOffsetThatAProducerSentDoesNotAffectASearch) {
+    create("t");
+    append("t", {10, 11, 12, 13}, 1, INT64_MAX - 1);
+    append("t", {20, 20, 20, 21}, 1, -2);
+    for (std::uint64_t start = 0; start < 8; ++start) {
+        trim(start);
+        for (std::int64_t time = 9; time < 23; ++time) check(time);
+    }
 }
 
 TEST_F(TimesTest, WhatWasDeletedIsNotNamed) {
