@@ -8,6 +8,8 @@ namespace walrus::replica_store {
 namespace {
 
 constexpr std::uint64_t kPageBytes = 1 << 20;
+// A batch of this size costs more to read than to find.
+constexpr std::uint64_t kLargeBatchBytes = 4 << 10;
 
 bool comes_before(const ReadPlan& plan, const BatchView& batch) {
     const std::uint64_t begin = batch.before.length;
@@ -24,6 +26,7 @@ bool is_void(const ReadPlan& plan, Offset at, const BatchView& batch) {
 struct ReadStart {
     Offset at;
     std::uint64_t skipped_bytes = 0;  // An estimate of what lies between it and the wanted batch.
+    wal::RecordBatch page = {};  // The record at `at`, if the search has read the wanted batch.
 };
 
 // Returns a record of the stream that is at or shortly before the batch at `plan.first`.  Each
@@ -42,12 +45,15 @@ ReadStart search_stream(const ReadPlan& plan, bool recent) {
         const double share = static_cast<double>(plan.first - lower.length) /
                              static_cast<double>(upper.length - lower.length);
         if (share * bytes < kNearBytes) break;
-        // The guess is a little early, so that one probe usually suffices.
-        const Offset guess =
-            lower.at + static_cast<std::uint64_t>((share - kNearBytes / 4 / bytes) * records);
+        // Among small batches, the guess is a little early, so that one probe usually suffices.
+        // Among large ones, it aims at the wanted batch, which then need not be read again.
+        const double shift = bytes >= records * kLargeBatchBytes
+                                 ? 0.5 / static_cast<double>(upper.length - lower.length)
+                                 : -kNearBytes / 4 / bytes;
+        const Offset guess = lower.at + static_cast<std::uint64_t>((share + shift) * records);
         if (guess == lower.at) break;
         wal::Wal& log = plan.log->wal();
-        const Result<wal::RecordBatch> read =
+        Result<wal::RecordBatch> read =
             recent ? log.read_recent(plan.topic, guess, 1) : log.read_at(plan.topic, guess, 1);
         const auto view =
             read && !read->empty() ? view_batch(read->front().data) : std::optional<BatchView>();
@@ -57,9 +63,13 @@ ReadStart search_stream(const ReadPlan& plan, bool recent) {
         }
         const cluster::Mark& before = (*view)->before;
         if (before.length < lower.length) break;
-        (before.length <= plan.first ? lower : upper) = {before.length, before.bytes, guess};
-        if (const std::uint64_t end = before.length + (*view)->records; end <= plan.first)
+        const std::uint64_t end = before.length + (*view)->records;
+        if (before.length > plan.first)
+            upper = {before.length, before.bytes, guess};
+        else if (end <= plan.first)
             lower = {end, before.bytes + (*view)->data.size(), guess + 1};
+        else
+            return {.at = guess, .page = *std::move(read)};
     }
     ReadStart start{std::max(plan.from, lower.at)};
     if (plan.first >= upper.length) return start;
@@ -126,7 +136,6 @@ public:
     // Returns how many bytes of the stream are worth reading next, or 0.  A large batch that turns
     // out not to fit would be read in vain, so the next one is assumed to be like the last.
     std::uint64_t wanted_bytes(std::uint64_t skipped_bytes) const {
-        constexpr std::uint64_t kLargeBatchBytes = 4 << 10;
         const std::uint64_t left = plan_.max_bytes - bytes_;
         const std::uint64_t last = found_.batches.empty() ? 0 : found_.batches.back().data.size();
         if (last >= kLargeBatchBytes && last > left) return 0;
@@ -189,12 +198,13 @@ Result<Found> ReplicaStore::look(const ReadPlan& plan, bool recent) const {
     if (plan.adopted != nullptr) return adopted_->read(plan, recent);
     Found found;
     Finder finder(plan, found);
-    auto [at, skipped_bytes] = search_stream(plan, recent);
+    auto [at, skipped_bytes, probed] = search_stream(plan, recent);
     while (const std::uint64_t bytes = finder.wanted_bytes(skipped_bytes)) {
         skipped_bytes = CopyIndex::kEveryBytes;  // The estimate serves only the first read.
         wal::Wal& log = plan.log->wal();
-        Result<wal::RecordBatch> read =
-            recent ? log.read_recent(plan.topic, at, bytes) : log.read_at(plan.topic, at, bytes);
+        Result<wal::RecordBatch> read = !probed.empty() ? std::exchange(probed, {})
+                                        : recent        ? log.read_recent(plan.topic, at, bytes)
+                                                        : log.read_at(plan.topic, at, bytes);
         if (!read && read.error().code == Errc::kBusy && !found.batches.empty()) return found;
         if (!read) return std::move(read).error();
         if (read->empty()) break;

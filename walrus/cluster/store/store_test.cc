@@ -7,6 +7,7 @@
 #include "walrus/testing/seed.h"
 #include "walrus/testing/sim_clock.h"
 #include "walrus/testing/sim_env.h"
+#include "walrus/wal/read_cache.h"
 
 namespace walrus::replica_store {
 namespace {
@@ -87,6 +88,33 @@ TEST_F(ReplicaStoreTest, ReadsBeginAtAnyBoundaryAndKeepToTheirSize) {
         EXPECT_EQ(read(1), "failed");      // Not a boundary.
         EXPECT_EQ(read(6'000), "failed");  // The end.
         crash();
+    }
+}
+
+TEST_F(ReplicaStoreTest, AReadOfOneLargeBatchReadsNoOtherFromTheDisk) {
+    constexpr std::size_t kBatchBytes = 30'000;
+    wal::ReadCache cache(0, clock_);  // It only counts the reads.
+    Options counted = options();
+    counted.file_size_bytes = 8 << 20;
+    counted.ring_size_bytes = 256 << 10;
+    counted.read_cache = &cache;
+    auto store = ReplicaStore::open(counted);
+    ASSERT_TRUE(store) << store.error().to_string();
+    WriteMaker other(kOther);
+    for (char letter = 0; letter < 60; ++letter) {
+        (*store)->write(maker_.store({batch(std::string(kBatchBytes, letter), 3)}));
+        (*store)->write(other.store({batch(std::string(kBatchBytes, 'x'))}));
+        ASSERT_TRUE((*store)->flush());
+    }
+    for (const int number : {31, 7, 20}) {
+        const std::uint64_t before = cache.stats().disk_read_bytes;
+        const auto done = (*store)->read(
+            {.key = kKey, .first = static_cast<std::uint64_t>(3 * number), .max_bytes = 1});
+        ASSERT_EQ(done.batches.size(), 1U);
+        EXPECT_EQ(done.batches.front().data.text().front(), number);
+        const std::uint64_t read_bytes = cache.stats().disk_read_bytes - before;
+        EXPECT_GE(read_bytes, kBatchBytes);
+        EXPECT_LT(read_bytes, 2 * kBatchBytes);
     }
 }
 

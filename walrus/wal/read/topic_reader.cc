@@ -199,7 +199,9 @@ Status TopicReader::read(Offset from, const ReadLimit& limit, const LocateFrame&
     }
     bool moved = false;
     std::uint64_t passed = 0;  // Bytes of other topics since the last frame of this one.
-    while (*next_ < limit.end && out.size() < limit.max_records) {
+    // The first record may exceed the limit.  The frame after it is then not read at all.
+    while (*next_ < limit.end && out.size() < limit.max_records &&
+           out.data_bytes() <= limit.max_bytes) {
         // Among many topics the next frame of this one may be far away: the index knows where.
         if (is_stretch_over() || passed >= kAnchorInterval) {
             passed = 0;
