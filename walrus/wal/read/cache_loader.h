@@ -71,9 +71,10 @@ public:
     bool has_file(std::uint64_t number) const;
     void evict_file(std::uint64_t number);
 
-private:
     Lsn chunk_begin(Lsn lsn) const;
     Lsn chunk_end(Lsn begin) const;
+
+private:
     // Returns the end of the chunk's bytes that may be cached.  Of the chunk that is being written,
     // these are the bytes that the ring never had.  Needs the lock.
     Lsn cacheable_end(Lsn begin) const;

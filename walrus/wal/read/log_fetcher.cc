@@ -10,6 +10,9 @@ constexpr std::uint64_t kFirstWindow = 16 << 10;
 constexpr std::uint64_t kRingCopy = 256 << 10;
 // Small stretches far apart: a disk needs many requests at once to be busy.
 constexpr std::size_t kMostWindows = 32;
+// This covers the header of a frame, and the headers that a broker stores at the start of a record.
+constexpr std::uint64_t kPrefetchBytes = 256;
+constexpr std::uint64_t kPrefetchStepBytes = 64;
 
 Error not_in_memory() {
     return {Errc::kBusy, "the WAL data is no longer in memory"};
@@ -226,30 +229,53 @@ void LogFetcher::evict_cached(Lsn lsn) const {
     if (config_.cache != nullptr) config_.cache->evict_file(files_.number_of(lsn));
 }
 
-bool LogFetcher::add_cached(Lsn lsn, std::uint64_t least, FetchedBytes cached) {
+bool LogFetcher::add_cached(Lsn lsn, std::uint64_t length, FetchedBytes cached) {
     if (cached.bytes.empty()) return false;
     auto window = std::make_unique<Window>();
     window->begin = lsn;
-    // The window ends with its stretch, so that the cache sees the demand for each stretch.
-    window->length = std::min<std::uint64_t>(cached.bytes.size(), useful(lsn, least, UINT64_MAX));
+    window->length = std::min<std::uint64_t>(cached.bytes.size(), length);
     window->memory = std::move(cached);
     windows_.push_back(std::move(window));
+    return true;
+}
+
+bool LogFetcher::add_cached_stretches(Lsn lsn, std::uint64_t least) {
+    CacheLoader& cache = *config_.cache;
+    const Lsn chunk_end = cache.chunk_end(cache.chunk_begin(lsn));
+    // The window spans the gaps between the stretches, but the cache counts only them as demand.
+    std::uint64_t length = std::min(useful(lsn, least, UINT64_MAX), chunk_end - lsn);
+    std::uint64_t demand_bytes = length;
+    const std::span<const Stretch> later = aim_.subspan(aim_.empty() ? 0 : 1);
+    std::size_t count = 0;
+    for (const Stretch& stretch : later) {
+        if (!stretch.end || *stretch.end > chunk_end || stretch.lsn < lsn + length) break;
+        length = *stretch.end - lsn;
+        demand_bytes += *stretch.end - stretch.lsn;
+        ++count;
+    }
+    if (!add_cached(lsn, length, cache.find({topic_id_, lsn, demand_bytes}))) return false;
+    // Without this, the CPU would wait for memory at the headers of each frame in turn.
+    const Window& window = *windows_.back();
+    for (const Stretch& stretch : later.first(count)) {
+        const std::uint64_t end = std::min(stretch.lsn - lsn + kPrefetchBytes, window.length);
+        for (std::uint64_t at = stretch.lsn - lsn; at < end; at += kPrefetchStepBytes)
+            __builtin_prefetch(window.memory.bytes.data() + at);
+    }
     return true;
 }
 
 Result<bool> LogFetcher::add_window(Lsn lsn, std::uint64_t least) {
     CacheLoader* const cache = config_.cache;
     const std::uint64_t length = useful(lsn, least, next_length_);
-    // A window in the cache reaches to the end of its stretch.
-    const TopicRead cached{topic_id_, lsn, useful(lsn, least, UINT64_MAX)};
-    if (cache != nullptr && add_cached(lsn, least, cache->find(cached))) {
+    if (cache != nullptr && add_cached_stretches(lsn, least)) {
         grow();
         return true;
     }
     if (fetch_from_ring(lsn, least)) return true;
     if (memory_only_) return not_in_memory();
     grow();
-    if (cache != nullptr && add_cached(lsn, least, cache->load_if_hot({topic_id_, lsn, length})))
+    if (cache != nullptr && add_cached(lsn, useful(lsn, least, UINT64_MAX),
+                                       cache->load_if_hot({topic_id_, lsn, length})))
         return true;
     Result<std::unique_ptr<Window>> window = plan(lsn, length);
     if (!window) return std::move(window).error();

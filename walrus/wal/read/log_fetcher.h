@@ -68,8 +68,12 @@ private:
     // What is worth reading of `length` bytes from `begin` on; `least` of them are needed.
     std::uint64_t useful(Lsn begin, std::uint64_t least, std::uint64_t length) const;
     bool fetch_from_ring(Lsn lsn, std::uint64_t least);
-    // Appends a window over bytes of the read cache.  Returns false if `cached` is empty.
-    bool add_cached(Lsn lsn, std::uint64_t least, FetchedBytes cached);
+    // Appends a window over at most `length` bytes of the read cache.  Returns false if `cached` is
+    // empty.
+    bool add_cached(Lsn lsn, std::uint64_t length, FetchedBytes cached);
+    // Appends one window for the current stretch and all further stretches that lie within the same
+    // chunk of the read cache.  Returns false if the chunk is not cached.
+    bool add_cached_stretches(Lsn lsn, std::uint64_t least);
     // Appends a window at `lsn` from the cheapest source.  Returns false if the log ends there.
     Result<bool> add_window(Lsn lsn, std::uint64_t least);
     Result<std::unique_ptr<Window>> plan(Lsn begin, std::uint64_t length);

@@ -146,6 +146,20 @@ TEST_F(ReadCacheTest, OneTopicReadsOnlyItsFramesAndAllTopicsShareWholeChunks) {
     EXPECT_LT(read_topics(kTopics), 3 * kMebibyte);  // The last chunk may be too short to be hot.
 }
 
+TEST_F(ReadCacheTest, FramesOfOneTopicInOneChunkShareALookup) {
+    use_small_records(8'000);
+    options().threading = Threading::kInline;
+    reopen();
+    append(20 * kMebibyte);
+    reopen();
+    read_topics(kTopics);
+    read_topics(kTopics);
+    // Every lookup reads the clock, which advances by one each time.
+    const std::uint64_t before = clock().monotonic_ns();
+    ASSERT_TRUE(read(3, 0, end()));
+    EXPECT_LT(clock().monotonic_ns() - before, end() / 2);
+}
+
 TEST_F(ReadCacheTest, TheIncompleteChunkOfAReopenedLogIsCachedAndThenReplaced) {
     options().file_size = 64 * kMebibyte;
     options().key = "large-files";
