@@ -61,19 +61,36 @@ void SegmentNode::wake(Reign& reign) {
 
 // There may be thousands of topics, and in most of them nothing happens: those are looked at in
 // turns, all of them once a second or so.
+//
+// The leader of a busy partition gets every tick, because its timeouts count them.  Comparing the
+// partition with the metadata costs several times as much.  If thousands are busy, each one is
+// therefore compared less often, but at least as often as an idle one.
 void SegmentNode::tick_reigns() {
     constexpr std::size_t kRestTicks = 20;
+    constexpr std::size_t kBusyChecksPerTick = 1'000;
+    const std::uint64_t check_ticks = 1 + awake_.size() / kBusyChecksPerTick;
+    std::vector<Reign*> unchecked;
     for (const TopicId topic : std::exchange(awake_, {})) {
-        const auto found = reigns_.find(topic);
-        if (found == reigns_.end()) continue;
-        found->second.is_awake = false;
-        tick_reign(found->second);
+        Reign* const reign = leader_cache_.find(reigns_, topic, topic);
+        // A partition is listed twice if it has got a new segment since the last tick.
+        if (reign == nullptr || reign->seen_at == ticks_) continue;
+        const bool was_awake = std::exchange(reign->is_awake, false);
+        const bool is_ending = reign->stopped_at != 0 || reign->share_drain_until != 0;
+        if (!reign->leader || is_ending || ticks_ - reign->seen_at >= check_ticks)
+            tick_reign(*reign);
+        else if (was_awake)
+            unchecked.push_back(reign);
     }
     auto at = reigns_.lower_bound(next_look_);
     for (std::size_t left = reigns_.size() / kRestTicks + 1; left > 0 && at != reigns_.end();
          --left)
         tick_reign((at++)->second);
     next_look_ = at == reigns_.end() ? 0 : at->first;
+    for (Reign* const reign : unchecked) {
+        if (reign->seen_at == ticks_) continue;
+        reign->leader->tick(out_, 0);  // The next comparison adds the elapsed ticks to its age.
+        if (!reign->leader->is_at_rest()) wake(*reign);
+    }
 }
 
 void SegmentNode::tick_reign(Reign& reign) {
