@@ -19,6 +19,15 @@ constexpr std::uint64_t kLongestRetryWait = 4;
 constexpr std::uint64_t kWindowTimeout = 8;
 constexpr std::uint32_t kMaxSealDoublings = 2;
 
+// Each partition waits for three synced writes and several round trips, and each of those waits for
+// the event loops.  A large cluster has a wider window, so that it needs fewer such rounds.
+std::size_t window_size(const Failovers::Options& options, const ClusterState& state) {
+    constexpr std::size_t kPartitionsPerPlace = 40;
+    constexpr std::size_t kMaxWidening = 4;
+    return std::clamp(state.data().topics.size() / kPartitionsPerPlace, options.window,
+                      kMaxWidening * options.window);
+}
+
 SegmentKey last_key(const Topic& topic) {
     return {topic.id, topic.last().number};
 }
@@ -78,6 +87,10 @@ void Failovers::brokers_changed(std::set<NodeId> silent, Output& out) {
             failovers_[id].has_lost_replica = true;
         step(*topic, out);
     }
+    // The scan finds the partitions again that were waiting for the old window.
+    if (const std::size_t size = window_size(options_, state_);
+        admitted.empty() && size > options_.window)
+        window_ = PartitionWindow(size, kWindowTimeout * options_.propose_ticks);
     scan_next_ = 0;
     continue_scan(out);
 }
@@ -204,6 +217,9 @@ void Failovers::start_seal(const Topic& topic, Failover& failover, Output& out) 
         segment.replicas, [&](const ReplicaId& copy) { return is_live_copy(state_.data(), copy); });
     // Too few members are left: nobody needs to be waited for.
     if (static_cast<std::size_t>(members) < segment.ack_quorum) options.patience_ticks = 0;
+    // The tail copies of a wider window must not have more bytes in flight.
+    if (const std::size_t admitted = window_.admitted().size(); admitted > options_.window)
+        options.max_message_bytes = options.max_message_bytes * options_.window / admitted + 1;
     SealCoordinator& coordinator = failover.coordinator.emplace(options, self_, topic.id, segment);
     describe_brokers(state_, health_.disks(), topic, coordinator);
     coordinator.set_serving(serving() - count_failed_replicas(state_.data(), topic.last()));

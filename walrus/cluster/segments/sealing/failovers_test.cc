@@ -15,16 +15,15 @@ namespace {
 
 class ManyPartitions : public ::testing::Test {
 protected:
-    ManyPartitions() {
+    explicit ManyPartitions(const SegmentNodeOptions& options = {}) : nodes_(3, options) {
         nodes_.watch_proposals = [this](const std::vector<CommandBody>& proposals) {
             proposed_ += proposals.size();
             largest_burst_ = std::max(largest_burst_, proposals.size());
         };
     }
 
-    void create(std::size_t count, std::uint32_t replicas) {
+    void create(std::size_t count, std::uint32_t replicas, TopicConfig config = {}) {
         NextSegment next = TestState::next_on(3);
-        TopicConfig config;
         if (replicas == 1) {
             next.replicas = {copy_on(3)};
             config = {.replication_factor = 1, .ack_quorum = 1, .min_ack = 1};
@@ -40,7 +39,7 @@ protected:
         });
     }
 
-    TestNodes nodes_{3};
+    TestNodes nodes_;
     std::size_t proposed_ = 0;
     std::size_t largest_burst_ = 0;
 };
@@ -74,6 +73,36 @@ TEST_F(ManyPartitions, AreHandedOverAWindowAtATime) {
     nodes_.settle();
     EXPECT_EQ(led_by_others(), 1000);
     EXPECT_LE(largest_burst_, 256U);
+}
+
+TEST_F(ManyPartitions, ThatAreAllBusyAreCheckedForRolloverInTurnsButGetEveryTick) {
+    create(3000, 3, {.limits = {.max_bytes = 1}});
+    nodes_.run(1);
+    const auto& topics = nodes_.state().data().topics;
+    for (const auto& [id, topic] : topics) nodes_.append(id, "record");
+    nodes_.run(1);
+    const auto has_rolled = [](const auto& entry) { return entry.second.last().number > 1; };
+    EXPECT_LT(std::ranges::count_if(topics, has_rolled), 1000);
+    EXPECT_TRUE(std::ranges::all_of(topics, [&](const auto& entry) {
+        return nodes_.node(1).readable_length({entry.first, 1}) == 1;
+    })) << "the followers learn the high watermark at the first tick";
+    nodes_.run(21);
+    EXPECT_TRUE(std::ranges::all_of(topics, has_rolled));
+}
+
+class NarrowWindow : public ManyPartitions {
+protected:
+    NarrowWindow() : ManyPartitions({.controller = {.failover_window = 4}}) {}
+};
+
+TEST_F(NarrowWindow, WidensWithTheNumberOfPartitionsUpToFourTimes) {
+    create(1000, 3);
+    nodes_.stop(3);
+    nodes_.run(12);
+    EXPECT_EQ(led_by_others(), 1000);
+    EXPECT_LE(proposed_, 2002U);
+    EXPECT_GE(largest_burst_, 16U);
+    EXPECT_LE(largest_burst_, 18U);
 }
 
 TEST(EmptySegments, OfAnEarlierClusterVersionAreRemovedAndReadsSkipTheGaps) {
