@@ -472,6 +472,9 @@ void ClusterMember::Impl::apply(const raft::Entry& command) {
         const auto lock = shards_->lock_metadata();
         return state_.apply(command.index, as_bytes(command.data.text()), &body);
     }();
+    if (std::holds_alternative<cluster::BeginSeal>(body) ||
+        std::holds_alternative<cluster::Seal>(body))
+        raft_->note_failover();
     // A command for a whole topic is announced like one command for each of its partitions.
     std::vector<cluster::CommandResult> parts;
     for (const cluster::TopicId id : result.partitions)

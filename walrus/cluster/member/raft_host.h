@@ -69,6 +69,7 @@ public:
     bool out_of_space() const { return out_of_space_; }
     void set_low_on_space(bool is_low) { store_->set_low_on_space(is_low); }
     bool admit_proposals() { return taker_->admit_proposals(sender_->is_sending()); }
+    void note_failover() { taker_->note_failover(); }
     raft::Raft& raft() { return *raft_; }
     const raft::Raft& raft() const { return *raft_; }
     const raft_storage::Storage& store() const { return *store_; }

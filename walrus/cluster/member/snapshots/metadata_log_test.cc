@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "walrus/cluster/member/test_members.h"
+#include "walrus/cluster/metadata/placement.h"
 #include "walrus/cluster/segments/health/cluster_health.h"
 #include "walrus/testing/seed.h"
 
@@ -65,6 +66,37 @@ TEST_F(MetadataLogTest, AFewLargeEntriesAlsoLeadToASnapshot) {
     }
     EXPECT_EQ(facts(1).snapshots_taken, 1U);
     EXPECT_LT(facts(1).log_entries, 200U);
+}
+
+TEST_F(MetadataLogTest, TheSnapshotOfALargeStateWaitsUntilAFailoverHasEnded) {
+    members_.defaults().snapshot_entries = 20;
+    start({1, 2, 3});
+    const cluster::NodeId controller = members_[1].controller();
+    for (std::uint64_t i = 0; i < 4; ++i) set_entry(controller, i, 5'000);
+    std::vector<cluster::TopicId> partitions;
+    for (std::uint32_t i = 0; i < 120; ++i) {
+        const cluster::TopicConfig config = triple_config();
+        const auto next = cluster::place_segment(members_[controller].state().data(),
+                                                 {.config = config, .spread = i});
+        ASSERT_TRUE(next);
+        const auto created =
+            members_.propose(controller, cluster::CreateTopic{std::to_string(i), config, *next});
+        ASSERT_TRUE(created && created->applied());
+        partitions.push_back(created->topic);
+    }
+    members_.run_for(2'000);
+    const std::uint64_t before = facts(controller).snapshots_taken;
+    const cluster::NodeId victim = follower();
+    members_.kill(victim);
+    ASSERT_TRUE(members_.run_until([&] {
+        return std::ranges::all_of(partitions, [&](cluster::TopicId id) {
+            return members_[controller].state().topic(id)->last().leader.node != victim;
+        });
+    }));
+    members_.run_for(1'000);
+    EXPECT_EQ(facts(controller).snapshots_taken, before);
+    members_.run_for(2'000);
+    EXPECT_EQ(facts(controller).snapshots_taken, before + 1);
 }
 
 TEST_F(MetadataLogTest, ABurstIsAppliedInSlicesAndNothingIsProposedTwice) {

@@ -11,8 +11,11 @@ namespace {
 constexpr std::uint64_t kSnapshotBytesPerLogByte = 8;
 // A log of this size is long enough for a snapshot even if it has few entries.
 constexpr std::uint64_t kLongLogBytes = 32 << 20;
-// A snapshot is postponed for a transfer until the log is this many times as long as usual.
+// A snapshot is postponed for a transfer or a failover until the log is this many times as long as
+// usual.
 constexpr std::uint64_t kPostponeFactor = 4;
+// A failover counts as running for so long after its latest step.
+constexpr std::uint64_t kFailoverPauseTicks = 40;
 constexpr std::uint64_t kSnapshotSliceBytes = 512 << 10;
 constexpr std::uint64_t kFullDiskRetryTicks = 20;
 // The reserve file is released within this time.
@@ -24,6 +27,10 @@ std::uint64_t long_log_bytes(const raft_storage::Storage& store) {
 }
 
 }  // namespace
+
+void SnapshotTaker::note_failover() {
+    failover_end_tick_ = ticks_ + kFailoverPauseTicks;
+}
 
 void SnapshotTaker::note_installed() {
     log_bytes_ = 0;
@@ -61,7 +68,10 @@ bool SnapshotTaker::is_due(bool is_sending) const {
     const std::uint64_t entries = (log.applied_index() - log.snapshot().index) / factor;
     const std::uint64_t bytes = log_bytes_ / factor;
     if (entries < min_entries_ && bytes < long_log_bytes(parts_.store)) return false;
-    if (bytes < parts_.store.snapshot().size_bytes / kSnapshotBytesPerLogByte) return false;
+    const std::uint64_t min_bytes = parts_.store.snapshot().size_bytes / kSnapshotBytesPerLogByte;
+    if (bytes < min_bytes) return false;
+    const bool yields = ticks_ < failover_end_tick_ && !parts_.store.is_low_on_space();
+    if (yields && log_bytes_ / kPostponeFactor < min_bytes) return false;
     // A joining broker cannot know which configuration was in force before the first one it has.
     return !parts_.raft.conf_at(log.applied_index()).voters.empty();
 }

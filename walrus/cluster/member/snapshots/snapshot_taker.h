@@ -22,6 +22,9 @@ public:
 
     void tick() { ++ticks_; }
     void note_applied(const raft::Entry& entry) { log_bytes_ += raft::cost_bytes(entry); }
+    // Records that a step of a failover was applied.  The snapshot of a large state is postponed
+    // while such steps follow each other, because clients wait for the rest of them.
+    void note_failover();
     // Abandons the snapshot in progress, because another broker's snapshot replaces the state.
     void note_installed();
     // Takes the next step, if there is one.  `data` reflects the log up to Raft's applied index.
@@ -62,6 +65,7 @@ private:
     std::uint64_t log_bytes_ = 0;  // The size of the applied entries after the last snapshot.
     std::uint64_t ticks_ = 0;
     std::uint64_t retry_tick_ = 0;
+    std::uint64_t failover_end_tick_ = 0;
     std::uint64_t next_admission_tick_ = 0;
     std::uint64_t snapshots_taken_ = 0;
 };
