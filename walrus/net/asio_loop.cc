@@ -46,7 +46,7 @@ struct AsioLoop::Impl {
     bool run_posted();
     // The same for work that came from elsewhere, and learns how long such work takes.
     bool run_posted_timed();
-    // The loop's own thread calls these two around each handler.
+    // The loop's own thread calls these two around the handlers that serve clients and disks.
     void begin_iteration();
     void end_iteration(bool is_timed = false);
     // Promises to run `other`'s work after this iteration.  Returns false if that takes too long.
@@ -121,7 +121,6 @@ struct AsioLoop::Impl {
     asio::io_context context{1};  // One thread runs it; any may post.
     asio::executor_work_guard<asio::io_context::executor_type> stay{context.get_executor()};
 
-    std::mutex running_mutex;                    // The thread that runs the loop's work holds it.
     std::atomic<std::uint64_t> expected_ns = 0;  // A moving average of run_posted_timed().
     // Only the loop's own thread uses these two.  An entry becomes null when its work has begun.
     std::vector<Impl*> adopted;
@@ -247,27 +246,19 @@ bool AsioLoop::Impl::run_posted_timed() {
     return has_more;
 }
 
-void AsioLoop::begin_iteration() {
-    impl_->begin_iteration();
-}
-
-void AsioLoop::end_iteration() {
-    impl_->end_iteration();
-}
-
 void AsioLoop::Impl::begin_iteration() {
     if (group != nullptr) {
         adopter = this;
         iteration_began_ns = clock.monotonic_ns();
     }
-    running_mutex.lock();
+    loop.running_mutex_.lock();
     is_looking.store(true, std::memory_order_relaxed);
 }
 
 // By way of asio two more system calls would stand between a request and its reply.
 void AsioLoop::Impl::end_iteration(bool is_timed) {
     const bool has_more = is_timed ? run_posted_timed() : run_posted();
-    running_mutex.unlock();
+    loop.running_mutex_.unlock();
     if (has_more) wake();
     run_adopted();
     adopter = nullptr;
@@ -290,13 +281,13 @@ void AsioLoop::Impl::run_adopted() {
     for (std::size_t at = 0; at < adopted.size(); ++at) {
         Impl& other = *std::exchange(adopted[at], nullptr);
         const bool is_late = clock.monotonic_ns() - iteration_began_ns > kMaxAdoptingNs;
-        if (is_late || !other.running_mutex.try_lock()) {
+        if (is_late || !other.loop.running_mutex_.try_lock()) {
             other.wake();
             continue;
         }
         const Scope scope(&other.loop);
         const bool has_more = other.run_posted_timed();
-        other.running_mutex.unlock();
+        other.loop.running_mutex_.unlock();
         if (has_more) other.schedule();
     }
     adopted.clear();
@@ -383,12 +374,15 @@ void AsioLoop::unwatch(int fd) {
 void AsioLoop::Impl::wait_readable(const std::shared_ptr<Watched>& one) {
     one->descriptor.async_wait(
         asio::posix::stream_descriptor::wait_read,
-        loop.serving([this, weak = std::weak_ptr<Watched>(one)](const asio::error_code& error) {
-            const std::shared_ptr<Watched> still = weak.lock();
-            if (still == nullptr || error || !still->descriptor.is_open()) return;
-            still->readable();
-            if (still->descriptor.is_open()) wait_readable(still);
-        }));
+        [this, weak = std::weak_ptr<Watched>(one)](const asio::error_code& error) {
+            if (error) return;
+            begin_iteration();
+            if (const auto still = weak.lock(); still != nullptr && still->descriptor.is_open()) {
+                still->readable();
+                if (still->descriptor.is_open()) wait_readable(still);
+            }
+            end_iteration();
+        });
 }
 
 // --- signals ---

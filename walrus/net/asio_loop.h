@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <utility>
 #include <vector>
 
@@ -54,26 +55,22 @@ public:
     // For this room only.
     asio::io_context& context();
     SocketPoll& sockets();
-    // Returns a handler for asio that runs `handler` as work of this loop, and then the work that
-    // it has posted.  Every handler of context() needs this.
+    // Returns a handler for asio that runs `handler` as work of this loop.  Every handler of
+    // context() needs this.  Work that it posts follows the other handlers that are ready, so that
+    // the messages of several peers are processed together.
     template <class Handler>
     auto serving(Handler handler) {
         return [this, handler = std::move(handler)](const auto&... results) mutable {
-            begin_iteration();
-            {
-                Handler destroyed_on_the_loop = std::move(handler);
-                destroyed_on_the_loop(results...);
-            }
-            end_iteration();
+            const std::scoped_lock lock(running_mutex_);
+            Handler destroyed_under_the_lock = std::move(handler);
+            destroyed_under_the_lock(results...);
         };
     }
 
 private:
     struct Impl;
 
-    void begin_iteration();
-    void end_iteration();
-
+    std::mutex running_mutex_;  // The thread that runs the loop's work holds it.
     std::unique_ptr<Impl> impl_;
 };
 
