@@ -6,6 +6,7 @@ walrus_room(net_peers
   PRIVATE_DEPS walrus::asio fmt::fmt OpenSSL::SSL
   TESTS   peer_frame_test.cc peer_tls_test.cc peer_transport_test.cc test_peers.cc
           loop_peers_test.cc resolver_test.cc cluster_secret_test.cc ../tls/test_certificates.cc
+          peer_wire_test.cc
   TEST_DEPS walrus::asio walrus::testing OpenSSL::SSL
   FUZZERS peer_frame_fuzz.cc
 )

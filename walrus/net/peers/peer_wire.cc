@@ -53,9 +53,11 @@ void PeerWire::start(PeerWireUser& user, std::unique_ptr<TlsStream> tls) {
 // --- in ---
 
 void PeerWire::wait_readable() {
+    if (std::exchange(waits_readable_, true)) return;
     socket_->async_wait(
         asio::ip::tcp::socket::wait_read,
         context_->loop.serving([self = shared_from_this()](const asio::error_code& error) {
+            self->waits_readable_ = false;
             if (self->socket_ && !error) self->on_readable();
         }));
 }
@@ -94,6 +96,8 @@ bool PeerWire::shake_hands() {
         return false;
     }
     if (!error) {
+        // If flush() has finished the handshake, TLS may have read the first frames ahead.
+        read_later();
         flush_later();
         return true;
     }

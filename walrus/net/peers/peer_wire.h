@@ -117,6 +117,7 @@ private:
     bool is_draining_ = false;  // What comes is thrown away.
     bool has_taken_frame_ = false;
     bool flush_is_due_ = false;
+    bool waits_readable_ = false;
     bool waits_writable_ = false;
     std::uint64_t last_sign_ms_ = 0;
     std::uint64_t written_bytes_ = 0;  // Without TLS.
