@@ -73,7 +73,7 @@ TEST(KeySieve, KeysThatFitTheMemoryTakeTwoPasses) {
     NumberedLog log;
     log.append(0, 20'000);
     log.append(5'000, 15'005);
-    KeySieve sieve(log.plan(), KeyMemory(20'000 * 26), 0, kSieveSeed);
+    KeySieve sieve(log.plan(), KeyMemory(520'000), 0, kSieveSeed);
     EXPECT_EQ(run_passes(sieve, log.batches()).value(), 2U);
     EXPECT_EQ(output_offsets(sieve), log.latest_before(log.plan().end));
 }
