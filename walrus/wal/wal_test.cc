@@ -60,6 +60,15 @@ protected:
     void append_many(std::string_view topic, int count, std::size_t size) {
         for (int i = 0; i < count; ++i) append(topic, numbered(i, size));
     }
+    // A file is recycled only after the maintenance thread has stored its index.  That thread's
+    // first pass of retention can come at any time, and recycles files too.
+    void run_retention_until(std::uint64_t recycled_files) {
+        do {
+            const Result<std::uint64_t> files = wal_->run_retention();
+            ASSERT_TRUE(files) << files.error().to_string();
+            std::this_thread::yield();
+        } while (wal_->stats().files_recycled < recycled_files);
+    }
     static std::string numbered(int i, std::size_t size) {
         std::string text = std::to_string(i) + ":";
         if (text.size() < size) text.append(size - text.size(), 'x');
@@ -453,14 +462,7 @@ TEST_P(WalTest, RetentionByRecordsRecyclesWholeFiles) {
     open();
     append_many("t", 3000, 800);
     ASSERT_TRUE(wal_->sync());
-    std::uint64_t recycled = 0;
-    // The indexes of left files are stored in the background; a file goes when its index is there.
-    while (recycled < 5) {
-        const Result<std::uint64_t> files = wal_->run_retention();
-        ASSERT_TRUE(files) << files.error().to_string();
-        recycled += *files;
-        std::this_thread::yield();
-    }
+    run_retention_until(5);
     const TopicInfo info = *wal_->topic("t");
     EXPECT_GE(info.entry_count, 100U);
     EXPECT_LT(info.size_bytes, 1'000'000U);
@@ -497,13 +499,7 @@ TEST_P(WalTest, ReadersWhoseFileWasRecycledGoOnWhereTheTopicDoes) {
     ASSERT_TRUE(wal_->sync());
     ASSERT_TRUE(wal_->truncate_head("t", Offset{10}));
     ASSERT_TRUE(wal_->truncate_head("filler", Offset{3000}));
-    std::uint64_t recycled = 0;
-    while (recycled < 3) {
-        const Result<std::uint64_t> files = wal_->run_retention();
-        ASSERT_TRUE(files) << files.error().to_string();
-        recycled += *files;
-        std::this_thread::yield();
-    }
+    run_retention_until(3);
     append_many("t", 10, 100);
     for (int i = 0; i < 3; ++i)
         EXPECT_EQ(texts(wal_->read_at("t", Offset{10}, 1 << 20)).size(), 10U);
