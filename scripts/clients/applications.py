@@ -13,10 +13,11 @@ from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
 
 import flink_job
-from kafka_programs import CONNECT_JAVA, JAVA, put_connector, start_worker, tool
+from kafka_programs import JAVA, put_connector, start_worker, tool
 from nodes import Nodes, free_port, until
 
 BATCH_RECORDS = 50
+MIRROR_MAKER = (*JAVA[:-1], "mirror_maker/*", "org.apache.kafka.connect.mirror.MirrorMaker")
 
 
 def read(nodes: Nodes, topic: str, fields: str = "%s") -> list[str]:
@@ -75,7 +76,7 @@ def expect_each_once(written: list[int], numbers: Callable[[], list[int]]) -> No
 
 
 def flink(nodes: Nodes) -> None:
-    def job() -> "closing[flink_job.FlinkJob]":
+    def job() -> closing[flink_job.FlinkJob]:
         return closing(
             flink_job.FlinkJob(nodes.bootstrap, "flink-in", "flink-out", nodes.directory))
 
@@ -124,7 +125,7 @@ def debezium(nodes: Nodes) -> None:
         def insert(ids: range) -> None:
             assert sql(database, f"INSERT INTO orders SELECT generate_series({ids[0]}, {ids[-1]})")
 
-        stack.callback(stack.enter_context(start_worker(nodes, port, "debezium", JAVA)).kill)
+        stack.callback(stack.enter_context(start_worker(nodes, port, "debezium")).kill)
         with writing(insert) as written:
             until("the Debezium connector", lambda: put_connector(port, "shop", {
                 "connector.class": "io.debezium.connector.postgresql.PostgresConnector",
@@ -154,8 +155,7 @@ def start_mirror_maker(source: Nodes, target: Nodes, stack: ExitStack) -> None:
     file.write_text("".join(f"{name}={value}\n" for name, value in settings.items()))
     log = stack.enter_context(open(file.with_suffix(".log"), "w"))
     stack.callback(stack.enter_context(subprocess.Popen(
-        [*CONNECT_JAVA, "org.apache.kafka.connect.mirror.MirrorMaker", file, "--clusters", "b"],
-        stdout=log, stderr=log)).kill)
+        [*MIRROR_MAKER, file, "--clusters", "b"], stdout=log, stderr=log)).kill)
 
 
 def mirror_maker(nodes: Nodes) -> None:

@@ -13,7 +13,7 @@ from pathlib import Path
 from kafka_programs import JAVA, run
 from nodes import Nodes, until
 
-SARAMA_VERSIONS = ("1.41.3", "1.43.3", "1.46.3", "1.50.3", "1.62.0")
+SARAMA_VERSIONS = ("1.41.3", "1.43.3", "1.46.3", "1.50.3", "1.63.0")
 LIBRDKAFKA = (sys.executable, str(Path(__file__).with_name("gaps") / "librdkafka_test.py"))
 TOPIC = "compacted-gaps"
 WAIT_IN_GAP_S = 7  # Longer than the longest fetch of any consumer.
@@ -21,7 +21,7 @@ WAIT_IN_GAP_S = 7  # Longer than the longest fetch of any consumer.
 
 def consumers(bootstrap: str, records: int) -> dict[str, list[str]]:
     """Returns the command of each consumer.  They all print one key per line."""
-    go_modules = ["kafka-go@v0.4.51", "franz-go@v1.22.3",
+    go_modules = ["kafka-go@v0.4.51", "franz-go@v1.22.6",
                   *(f"sarama@v{version}" for version in SARAMA_VERSIONS)]
     commands = {module: [f"{module}/read-keys"] for module in go_modules}
     commands |= {name: ["node", "read-keys.mjs", name] for name in ("kafkajs", "platformatic")}

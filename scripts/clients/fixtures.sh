@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Runs the pytest, JUnit and Go examples of walrus/docs/kafka/integration-tests.md.  It needs pip, a
-# JDK, Maven and Go, and downloads the test frameworks and clients into build/fixtures.
+# Runs the pytest, JUnit and Go examples of walrus/docs/kafka/integration-tests.md.  It needs pip,
+# JDK 25, Maven 3.10 and Go 1.27, and downloads the test frameworks and clients into build/fixtures.
 #   fixtures.sh build/broker/walrus/node/walrusd
 set -euo pipefail
 if [[ $# -ne 1 || ! -x $1 ]]; then
@@ -19,18 +19,19 @@ example() {
 }
 
 example python >test_kafka.py
-[[ -d python ]] || python3 -m pip install -q --target python pytest confluent-kafka==2.16.2
+python3 -m pip install -q --upgrade --target python pytest confluent-kafka==2.16.2
 PYTHONPATH=python python3 -m pytest -q test_kafka.py
 
 example java >KafkaTest.java
-for artifact in org.junit.platform:junit-platform-console-standalone:1.11.4 \
+rm -rf jars
+for artifact in org.junit.platform:junit-platform-console-standalone:6.1.3 \
     org.apache.kafka:kafka-clients:4.4.0 org.slf4j:slf4j-api:1.7.36; do
-    mvn -q -B dependency:copy -Dartifact="$artifact" -DoutputDirectory="$PWD/jars"
+    mvn -q -B dependency:3.11.0:copy -Dartifact="$artifact" -DoutputDirectory="$PWD/jars"
 done
-javac -cp 'jars/*' KafkaTest.java
+javac --release 25 -cp 'jars/*' KafkaTest.java
 java -cp 'jars/*:.' org.junit.platform.console.ConsoleLauncher execute --fail-if-no-tests \
     --disable-banner --select-class KafkaTest
 
 example go >kafka_test.go
-printf 'module example\ngo 1.24\nrequire github.com/twmb/franz-go v1.22.3\n' >go.mod
+printf 'module example\ngo 1.27\nrequire github.com/twmb/franz-go v1.22.6\n' >go.mod
 go test -mod=mod -count=1 .

@@ -10,7 +10,7 @@ BUILD = SOURCES.parents[2] / "build" / "flink"
 def build() -> None:
     subprocess.run(["mvn", "-q", "-B", "-f", SOURCES / "pom.xml", "dependency:copy-dependencies",
                     f"-DoutputDirectory={BUILD}"], check=True)
-    subprocess.run(["javac", "-proc:none", "-cp", f"{BUILD}/*", "-d", BUILD,
+    subprocess.run(["javac", "--release", "25", "-proc:none", "-cp", f"{BUILD}/*", "-d", BUILD,
                     SOURCES / "FlinkCopy.java"], check=True)
 
 

@@ -8,9 +8,8 @@ import urllib.request
 
 from nodes import Nodes, free_port, until
 
-JAVA = ("java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Dlog4j2.level=WARN", "-cp",
-        "classes:../kafka/libs/*:libs/*")
-CONNECT_JAVA = (*JAVA[:-1], "connect/*")
+JAVA = ("java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Dlog4j2.level=WARN",
+        "--enable-native-access=ALL-UNNAMED", "-cp", "classes:../kafka/libs/*:libs/*")
 
 
 def run(nodes: Nodes, *command: str) -> str:
@@ -60,8 +59,7 @@ def tools(nodes: Nodes) -> None:
     tool(nodes, "LeaderElectionCommand --election-type preferred --all-topic-partitions")
 
 
-def start_worker(nodes: Nodes, port: int, group: str,
-                 java: tuple[str, ...]) -> subprocess.Popen[bytes]:
+def start_worker(nodes: Nodes, port: int, group: str) -> subprocess.Popen[bytes]:
     settings = {"bootstrap.servers": nodes.bootstrap, "group.id": group,
                 "listeners": f"http://127.0.0.1:{port}", "exactly.once.source.support": "enabled",
                 "plugin.discovery": "service_load", "offset.flush.interval.ms": "1000",
@@ -74,7 +72,7 @@ def start_worker(nodes: Nodes, port: int, group: str,
     file = nodes.directory / f"worker{port}.properties"
     file.write_text("".join(f"{name}={value}\n" for name, value in settings.items()))
     with open(file.with_suffix(".log"), "w") as log:
-        return subprocess.Popen([*java, "org.apache.kafka.connect.cli.ConnectDistributed", file],
+        return subprocess.Popen([*JAVA, "org.apache.kafka.connect.cli.ConnectDistributed", file],
                                 stdout=log, stderr=log)
 
 
@@ -98,7 +96,7 @@ def connect(nodes: Nodes) -> None:
     source, sink = nodes.directory / "source.txt", nodes.directory / "sink.txt"
     sink.touch()
     ports = [free_port(), free_port()]
-    workers = [start_worker(nodes, port, "connect", CONNECT_JAVA) for port in ports]
+    workers = [start_worker(nodes, port, "connect") for port in ports]
     try:
         with open(source, "w") as lines:
             until("the source", lambda: configure(ports[0], "Source", file=str(source), topic="l"))
