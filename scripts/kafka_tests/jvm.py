@@ -70,8 +70,8 @@ def compile_runner() -> Path:
             return built
         shutil.rmtree(built, ignore_errors=True)
         path = ["-cp", ":".join(map(str, [built / "runner", *jars()]))]
-        output_of("compile the runner, which needs Java 17 or newer",
-                  [*JAVA, "com.sun.tools.javac.Main", "-proc:none", *path,
+        output_of("compile the runner, which needs JDK 25 or newer",
+                  [*JAVA, "com.sun.tools.javac.Main", "--release", "25", "-proc:none", *path,
                    "-d", f"{built}/runner", *map(str, sources)])
         services = built / "runner/META-INF/services"
         services.mkdir(parents=True)
