@@ -64,7 +64,7 @@ def install(store: str, work: Path) -> None:
     directory = HERE / "adapters"
     command = ["go", "build", "-buildvcs=false", "-o", f"{work}/{store}-adapter"]
     if store.startswith("sqlite"):
-        version = "3.46.1.0"
+        version = "3.55.0.0"
         if (work / f"python/apsw-{version}.dist-info").exists():
             return
         command = [sys.executable, "-m", "pip", "install", "--quiet", "--upgrade", "--target",

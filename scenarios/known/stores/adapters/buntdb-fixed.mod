@@ -1,6 +1,6 @@
 module stores
 
-go 1.23.0
+go 1.27
 
 require (
 	adapter v0.0.0

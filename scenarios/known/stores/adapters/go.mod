@@ -1,6 +1,6 @@
 module stores
 
-go 1.23.0
+go 1.27
 
 require (
 	adapter v0.0.0
@@ -40,7 +40,7 @@ require (
 	go.opentelemetry.io/otel/metric v1.35.0 // indirect
 	go.opentelemetry.io/otel/trace v1.35.0 // indirect
 	golang.org/x/net v0.38.0 // indirect
-	golang.org/x/sys v0.31.0 // indirect
+	golang.org/x/sys v0.51.0 // indirect
 	google.golang.org/protobuf v1.36.6 // indirect
 )
 

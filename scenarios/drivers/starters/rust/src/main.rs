@@ -2,7 +2,7 @@
 mod example_log;
 
 use example_log::ExampleLog;
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 use std::error::Error;
 
 fn handle(log: &mut ExampleLog, request: &Value) -> Result<Vec<Value>, Box<dyn Error>> {
