@@ -7,7 +7,7 @@ import base64
 import json
 import sys
 
-import apsw  # type: ignore[import]
+import apsw  # type: ignore[import-not-found]
 
 db = apsw.Connection(f"{sys.argv[1]}/log.db")
 db.pragma("synchronous", sys.argv[3])
