@@ -1,6 +1,14 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(walrus VERSION 0.6.0 LANGUAGES C CXX
         DESCRIPTION "Crash-safe distributed log and the harness that proves it")
+
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16)
+  message(FATAL_ERROR "Walrus needs GCC 16 or newer, but ${CMAKE_CXX_COMPILER} is version "
+    "${CMAKE_CXX_COMPILER_VERSION}. Set CC and CXX to a newer one, and configure with --fresh. "
+    "See \"Toolchain\" in walrus/docs/operations/install.md.")
+endif()
+# There are no C++ modules, and the search for them would preprocess every file a second time.
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 
 option(WALRUS_BUILD_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
 option(WALRUS_BUILD_BENCH "Build the benchmarks" ${PROJECT_IS_TOP_LEVEL})

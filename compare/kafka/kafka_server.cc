@@ -140,7 +140,7 @@ Status check_parts(Brand brand, const KafkaParts& parts, const KafkaOptions& opt
     if (!options.uses_java && !(starts_brokers && brand == Brand::kKafka)) return {};
     if (parts.java.empty()) {
         return Error{Errc::kUnsupported,
-                     "java was not found; install Java 17 or newer (scripts/setup.sh --with-kafka "
+                     "java was not found; install Java 25 or newer (scripts/setup.sh --with-kafka "
                      "does that)"};
     }
     const std::string version = kafka_version(options.libs);

@@ -141,11 +141,13 @@ ExitCode report_chart(const std::vector<std::string>& bundles, const std::string
         results.push_back(std::move(*result));
     }
     const std::string chart = winner_svg(results);
-    const Status status =
-        chart.empty() ? Error{Errc::kNotFound,
-                              "cannot draw which system was faster: no row compares a system with "
-                              "a baseline; use --format html for the other charts"}
-                      : deliver({{"chart.svg", chart}}, out);
+    if (chart.empty()) {
+        complain(Error{Errc::kNotFound,
+                       "cannot draw which system was faster: no row compares a system with a "
+                       "baseline; use --format html for the other charts"});
+        return ExitCode::kFailure;
+    }
+    const Status status = deliver({{"chart.svg", chart}}, out);
     if (status) return ExitCode::kOk;
     complain(status.error());
     return ExitCode::kFailure;
@@ -155,8 +157,10 @@ ExitCode report_chart(const std::vector<std::string>& bundles, const std::string
 ExitCode report_outages(Prover& prover, const std::vector<std::string>& bundles,
                         const std::string& out) {
     const auto picture = prover.draw_outages(bundles);
-    const Status status =
-        picture ? deliver({{"availability.svg", *picture}}, out) : picture.error();
+    const Status status = [&]() -> Status {
+        if (!picture) return picture.error();
+        return deliver({{"availability.svg", *picture}}, out);
+    }();
     if (status) return ExitCode::kOk;
     complain(status.error());
     return status.error().code == Errc::kNotFound ? ExitCode::kUsage : ExitCode::kFailure;

@@ -38,8 +38,4 @@ if(WALRUS_BUILD_TESTS)
   walrus_build_paths(walrus_harness_report_test
     WALRUS_GOLDEN_DIRECTORY=${CMAKE_CURRENT_SOURCE_DIR}/testdata
     WALRUS_RELEASED_BUNDLES=${CMAKE_CURRENT_BINARY_DIR}/released)
-  if(WALRUS_SANITIZE)
-    # GCC 12 with sanitizers takes the inside of std::regex for uninitialised.
-    set_source_files_properties(page_test.cc PROPERTIES COMPILE_OPTIONS -Wno-maybe-uninitialized)
-  endif()
 endif()

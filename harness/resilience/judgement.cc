@@ -50,10 +50,6 @@ private:
     std::vector<std::string> reasons_[static_cast<std::size_t>(ProofOutcome::kSafety) + 1];
 };
 
-bool contains(const std::vector<std::string>& names, std::string_view name) {
-    return std::ranges::find(names, name) != names.end();
-}
-
 // Returns true if librdkafka may have caused the anomaly.  After it gives up on a record, it sends
 // its other records again under a new epoch, in which no broker can recognise them.
 bool may_come_from_client(const History& history, AnomalyKind kind) {
@@ -71,7 +67,8 @@ bool is_wrong_field(AnomalyKind kind) {
 
 // Returns true if the scenario permits the anomaly, or another anomaly that entails it.
 bool is_permitted(const ResilienceCheck& check, AnomalyKind kind) {
-    if (contains(check.expect, anomaly_name(kind)) || contains(check.allow, anomaly_name(kind)))
+    if (std::ranges::contains(check.expect, anomaly_name(kind)) ||
+        std::ranges::contains(check.allow, anomaly_name(kind)))
         return true;
     switch (kind) {
         // Both can put a position beyond the end of the log, and the client then starts at offset
@@ -113,7 +110,7 @@ void judge_safety(const History& history, const ResilienceCheck& check, ProofJud
         reasons.add(ProofOutcome::kSafety, "crash: " + crash);
     }
     for (const std::string& name : check.expect) {
-        if (contains(judgement.expected, name)) continue;
+        if (std::ranges::contains(judgement.expected, name)) continue;
         // A flipped bit can hit any field of a record.
         if (name == "corrupt" && std::ranges::any_of(judgement.verdict.found(), is_wrong_field))
             continue;
@@ -315,8 +312,9 @@ ProofJudgement judge(const History& history, const ResilienceCheck& check) {
     }
     // An allowed loss of the whole log can include the topics, which the load does not create
     // again.
-    const bool has_outage = history.outage && !(contains(judgement.expected, "lost-write") &&
-                                                judgement.verdict.in_log == 0);
+    const bool has_outage =
+        history.outage &&
+        !(std::ranges::contains(judgement.expected, "lost-write") && judgement.verdict.in_log == 0);
     if (has_outage && !history.outage->is_rejecting)
         reasons.add(ProofOutcome::kLiveness, history.outage->what);
     reasons.excuse_lateness(history.busy, history.slow_client);

@@ -33,11 +33,8 @@ endif()
 add_library(walrus_warnings INTERFACE)
 target_compile_options(walrus_warnings INTERFACE -Wall -Wextra -Wpedantic -Wshadow -Wconversion)
 
-if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13)
-  # These versions wrongly report the storage of empty optionals and of variants as uninitialised.
-  # The build with GCC 12 keeps the warning.
-  target_compile_options(walrus_warnings INTERFACE -Wno-maybe-uninitialized)
-endif()
+# GCC wrongly reports the storage of empty optionals and of variants as uninitialised.
+target_compile_options(walrus_warnings INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 
 if(WALRUS_USE_MOLD)
   include(CheckLinkerFlag)
@@ -49,10 +46,6 @@ if(WALRUS_SANITIZE)
   target_compile_options(walrus_sanitize INTERFACE -fsanitize=${WALRUS_SANITIZE}
                          -fno-sanitize-recover=all -fno-omit-frame-pointer)
   target_link_options(walrus_sanitize INTERFACE -fsanitize=${WALRUS_SANITIZE})
-  # GCC wrongly reports variants and optionals as uninitialised in code that it instruments.  The
-  # builds without sanitizers keep this warning.
-  target_compile_options(walrus_sanitize INTERFACE
-                         $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
   if(WALRUS_SANITIZE MATCHES undefined AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
     # UBSan's tables hold millions of pointers, which each start of a program would relocate.
     target_link_options(walrus_sanitize INTERFACE
@@ -74,11 +67,8 @@ if(WALRUS_SANITIZE)
   set(walrus_hot_options $<$<CONFIG:Debug>:-O1>)
 endif()
 set(walrus_light_options $<$<CONFIG:RelWithDebInfo>:-O1>)
-# With -Og, GCC no longer sees which paths are impossible, and reports values on them as
-# uninitialised.
-set(walrus_og_warnings $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
-set(walrus_cold_options $<$<CONFIG:RelWithDebInfo>:${WALRUS_COLD_FLAGS}> ${walrus_og_warnings})
-set(walrus_test_options "$<$<CONFIG:RelWithDebInfo>:-Og;-g0>" ${walrus_og_warnings})
+set(walrus_cold_options $<$<CONFIG:RelWithDebInfo>:${WALRUS_COLD_FLAGS}>)
+set(walrus_test_options "$<$<CONFIG:RelWithDebInfo>:-Og;-g0>")
 
 # Most of the compiler's work is reading headers and instantiating their templates.  WALRUS_UNITY
 # does that once for a batch of files, and precompiles the headers that nearly every file includes.
@@ -86,7 +76,7 @@ set(walrus_test_options "$<$<CONFIG:RelWithDebInfo>:-Og;-g0>" ${walrus_og_warnin
 function(walrus_common_headers headers libraries)
   file(CONFIGURE OUTPUT ${headers}.cc CONTENT "")
   add_library(${headers} OBJECT EXCLUDE_FROM_ALL ${CMAKE_CURRENT_BINARY_DIR}/${headers}.cc)
-  target_compile_features(${headers} PUBLIC cxx_std_20)
+  target_compile_features(${headers} PUBLIC cxx_std_23)
   set_target_properties(${headers} PROPERTIES CXX_EXTENSIONS OFF)
   target_link_libraries(${headers} PRIVATE walrus_warnings walrus_sanitize ${libraries})
   target_precompile_headers(${headers} PRIVATE ${ARGN})
@@ -196,7 +186,7 @@ function(walrus_target target)
     target_compile_options(${target} PRIVATE
                            $<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=4000000>)
   endif()
-  target_compile_features(${target} PUBLIC cxx_std_20)
+  target_compile_features(${target} PUBLIC cxx_std_23)
   set_target_properties(${target} PROPERTIES CXX_EXTENSIONS OFF)
   if(WALRUS_UNITY)
     set_target_properties(${target} PROPERTIES WALRUS_BATCH_SIZE 32)
@@ -209,7 +199,8 @@ function(walrus_target target)
   elseif(TARGET_LIGHT)
     target_compile_options(${target} PRIVATE ${walrus_light_options})
   endif()
-  if(WALRUS_WERROR)
+  # Sanitizers cause false warnings, as GCC's manual explains.
+  if(WALRUS_WERROR AND NOT WALRUS_SANITIZE)
     set_property(TARGET ${target} PROPERTY CXX_COMPILER_LAUNCHER
                  ${PROJECT_SOURCE_DIR}/scripts/cmake/reject_warnings.sh
                  ${CMAKE_CXX_COMPILER_LAUNCHER})

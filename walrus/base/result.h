@@ -1,7 +1,7 @@
 // Result<T> and Status: how an operating error is returned.
 //
-// The names are those of std::expected, so that a later switch is one `using`; GCC 12 offers
-// std::expected only in C++23 mode, which our tools do not parse.
+// The names are those of std::expected.  Unlike it, a Result is built from an Error directly,
+// checks every access, and is available to programs that use the library from C++20.
 #pragma once
 
 #include <new>

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <bit>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -156,7 +157,7 @@ TEST_F(FrameServerTlsTest, NoFrameIsTakenForTls) {
     const auto is_like_tls = [](std::uint32_t length, LengthOrder order) {
         const bool is_big = order == LengthOrder::kBigEndian;
         std::byte bytes[4];
-        store_le(bytes, is_big ? __builtin_bswap32(length) : length);
+        store_le(bytes, is_big ? std::byteswap(length) : length);
         return tls_hello(bytes) != TlsHello::kNo;
     };
     for (const LengthOrder order : {LengthOrder::kLittleEndian, LengthOrder::kBigEndian}) {

@@ -1,6 +1,7 @@
 #include "walrus/net/receive_buffer.h"
 
 #include <algorithm>
+#include <bit>
 #include <cstring>
 #include <utility>
 
@@ -88,7 +89,7 @@ void ReceiveBuffer::forget_large() {
 
 std::uint32_t ReceiveBuffer::peek_length() const {
     const auto length = load_le<std::uint32_t>(data_.get() + begin_);
-    return order_ == LengthOrder::kLittleEndian ? length : __builtin_bswap32(length);
+    return order_ == LengthOrder::kLittleEndian ? length : std::byteswap(length);
 }
 
 // Puts what is unread at the front of the same buffer or of a new one.

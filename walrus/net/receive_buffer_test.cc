@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <bit>
 #include <string>
 
 namespace walrus::net {
@@ -13,7 +14,7 @@ constexpr std::uint32_t kMaxFrame = 4 << 20;
 std::string received_frame(std::string_view text, LengthOrder order = LengthOrder::kLittleEndian) {
     std::byte length[4];
     const auto size = static_cast<std::uint32_t>(text.size());
-    store_le(length, order == LengthOrder::kLittleEndian ? size : __builtin_bswap32(size));
+    store_le(length, order == LengthOrder::kLittleEndian ? size : std::byteswap(size));
     return std::string(as_text(length)).append(text);
 }
 

@@ -32,7 +32,7 @@ std::optional<Json> parse_object(std::string_view text) {
     return value;
 }
 
-const Json& member(const Json& object, const std::string& name) {
+const Json& member(const Json& object, std::string_view name) {
     static const Json kMissing;
     const auto found = object.find(name);
     return found == object.end() ? kMissing : *found;

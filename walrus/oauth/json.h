@@ -13,7 +13,7 @@ using Json = nlohmann::json;
 // Returns nothing unless `text` is a JSON object of a small depth.
 std::optional<Json> parse_object(std::string_view text);
 // Returns the member, or a JSON null if `object` has none or is no object.
-const Json& member(const Json& object, const std::string& name);
+const Json& member(const Json& object, std::string_view name);
 // Returns the member if it is a string, and otherwise "".
 std::string text_member(const Json& object, const std::string& name);
 // Returns a short form of the value that is safe in a log line.  Null is shown as "missing".

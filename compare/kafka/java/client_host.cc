@@ -30,7 +30,7 @@ Status compile_host(const std::string& java, const std::string& class_path,
     const auto compiled = harness::run_to_end({.arguments = std::move(command)}, timeout_ms);
     if (compiled) return {};
     return Error{Errc::kUnsupported,
-                 fmt::format("cannot compile the Java load generator, which needs a JDK 17 or "
+                 fmt::format("cannot compile the Java load generator, which needs a JDK 25 or "
                              "newer and Kafka 3.6 or newer: {}",
                              compiled.error().message)};
 }

@@ -2,7 +2,7 @@
 add_library(walrus-clock MODULE clock_preload.cc)
 # Packaging tools clear the execute permission of *.so files, but the harness requires it.
 set_target_properties(walrus-clock PROPERTIES PREFIX "" SUFFIX "")
-target_compile_features(walrus-clock PRIVATE cxx_std_20)
+target_compile_features(walrus-clock PRIVATE cxx_std_23)
 target_include_directories(walrus-clock PRIVATE ${PROJECT_SOURCE_DIR})
 target_compile_options(walrus-clock PRIVATE -Wall -Wextra -fno-threadsafe-statics)
 target_link_options(walrus-clock PRIVATE LINKER:--as-needed)

@@ -1,6 +1,7 @@
 #include "walrus/broker/partition/batch_cursor.h"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 namespace walrus::broker {
@@ -12,7 +13,7 @@ constexpr std::size_t kLengthCountsFrom = 12;
 
 std::size_t batch_size(Bytes head) {
     const auto length = load_le<std::uint32_t>(head.data() + kLengthAt);
-    return kLengthCountsFrom + std::size_t{__builtin_bswap32(length)};
+    return kLengthCountsFrom + std::size_t{std::byteswap(length)};
 }
 
 }  // namespace

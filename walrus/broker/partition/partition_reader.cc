@@ -18,12 +18,6 @@
 #include "walrus/broker/remote/remote_reader.h"
 #include "walrus/broker/remote/tiering_plan.h"
 
-// GCC 12 loses track of which member of a moved Result is set.
-#pragma GCC diagnostic push
-#ifndef __clang__
-#pragma GCC diagnostic ignored "-Wmaybe-uninitialized"
-#endif
-
 namespace walrus::broker {
 namespace {
 
@@ -454,5 +448,3 @@ void PartitionReader::add_aborted_as_follower(const Batches& batches, FetchCallb
 }
 
 }  // namespace walrus::broker
-
-#pragma GCC diagnostic pop

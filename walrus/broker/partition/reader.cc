@@ -14,12 +14,6 @@
 #include "walrus/records/batch_copy.h"
 #include "walrus/records/sparse_writer.h"
 
-// GCC 12 loses track of which member of a moved Result is set.
-#pragma GCC diagnostic push
-#ifndef __clang__
-#pragma GCC diagnostic ignored "-Wmaybe-uninitialized"
-#endif
-
 namespace walrus::broker {
 namespace {
 
@@ -236,5 +230,3 @@ std::int32_t leader_epoch_of(const cluster::Topic* partition, const member::Read
 }
 
 }  // namespace walrus::broker
-
-#pragma GCC diagnostic pop

@@ -208,12 +208,17 @@ TEST_F(QuotaThrottleTest, EntitiesAreValidatedAndFilteredAsInKafka) {
     const QuotaEntity user{"user", "u"};
     const QuotaEntity client{"client-id", "c"};
     const QuotaChange half{"request_percentage", 0.5};
-    ASSERT_TRUE(is_set({user}, half) && is_set({client}, half) && is_set({client, user}, half) &&
-                is_set({user, {"client-id"}}, half) && is_set({{"user"}, client}, half));
-    EXPECT_FALSE(is_set({}, half) || is_set({user, user}, half) ||
-                 is_set({{"client-id", ""}}, half));
-    EXPECT_FALSE(is_set({client}, {"connections", 1}) || is_set({client}, {half.key, 0}) ||
-                 is_set({client}, {"producer_byte_rate", 1.5}));
+    ASSERT_TRUE(is_set({user}, half));
+    ASSERT_TRUE(is_set({client}, half));
+    ASSERT_TRUE(is_set({client, user}, half));
+    ASSERT_TRUE(is_set({user, {"client-id"}}, half));
+    ASSERT_TRUE(is_set({{"user"}, client}, half));
+    EXPECT_FALSE(is_set({}, half));
+    EXPECT_FALSE(is_set({user, user}, half));
+    EXPECT_FALSE(is_set({{"client-id", ""}}, half));
+    EXPECT_FALSE(is_set({client}, {"connections", 1}));
+    EXPECT_FALSE(is_set({client}, {half.key, 0}));
+    EXPECT_FALSE(is_set({client}, {"producer_byte_rate", 1.5}));
     const auto count = [&](const DescribeClientQuotasRequest& request) {
         const auto response = call<DescribeClientQuotasResponse>(1, request);
         return response.entries ? std::ssize(*response.entries) : -1;

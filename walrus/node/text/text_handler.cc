@@ -217,7 +217,8 @@ void TextService::state(std::string_view topic, net::ReplySlot slot) {
     };
     broker_.open_end_reader(
         [reply, name = std::string(topic)](const std::shared_ptr<broker::EndReader>& reader) {
-            reader == nullptr ? reply({std::nullopt}) : reader->read({{name, 0}}, reply);
+            if (reader == nullptr) return reply({std::nullopt});
+            reader->read({{name, 0}}, reply);
         });
 }
 

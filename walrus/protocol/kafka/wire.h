@@ -119,9 +119,8 @@ private:
     void field(std::vector<T>& value) {
         if (!elements(value)) fail(WireFault::kNull);
     }
-    // Not inlined: GCC 12 would then warn that the vector of an empty optional is not initialised.
     template <class T>
-    [[gnu::noinline]] void field(std::optional<std::vector<T>>& value) {
+    void field(std::optional<std::vector<T>>& value) {
         std::vector<T> read;
         value.reset();
         if (elements(read)) value = std::move(read);
@@ -198,7 +197,7 @@ private:
     template <class T>
     void field(const T& value) {
         if constexpr (std::is_enum_v<T>) {
-            integer(static_cast<std::underlying_type_t<T>>(value));
+            integer(std::to_underlying(value));
         } else if constexpr (std::is_same_v<T, bool>) {
             integer(static_cast<std::int8_t>(value));
         } else if constexpr (std::is_integral_v<T>) {

@@ -1,5 +1,5 @@
 # A project of its own, which knows walrus only as an installed package or by its git URL.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(walrus_consumer LANGUAGES CXX)
 
 if(WALRUS_URL)

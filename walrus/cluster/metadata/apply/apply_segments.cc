@@ -140,10 +140,6 @@ Outcome check_holders(const ClusterData& data, const Segment& segment,
                                                         : Outcome::kNotEnoughReplicas;
 }
 
-bool contains(const std::vector<ReplicaId>& replicas, const ReplicaId& replica) {
-    return std::ranges::find(replicas, replica) != replicas.end();
-}
-
 // Returns true if the command only reports whether a replica that the segment lists is complete.
 bool reports_completeness(const ClusterData& data, const Segment& segment,
                           const ChangeReplicas& command) {
@@ -299,7 +295,7 @@ CommandResult apply_body(ClusterData& data, Index index, const ChangeReplicas& c
 
     std::vector<ReplicaId> after;
     for (const ReplicaId& replica : segment.replicas) {
-        if (!contains(command.remove, replica)) after.push_back(replica);
+        if (!std::ranges::contains(command.remove, replica)) after.push_back(replica);
     }
     for (const ReplicaId& replica : command.add) {
         if (!is_live_copy(data, replica)) return target.reject(Outcome::kStaleNode);

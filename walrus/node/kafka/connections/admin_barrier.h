@@ -64,8 +64,7 @@ wire::AlterUserScramCredentialsResponse not_executed(
 wire::AlterClientQuotasResponse not_executed(const wire::AlterClientQuotasRequest& request);
 wire::DeleteGroupsResponse not_executed(const wire::DeleteGroupsRequest& request);
 
-// It is not inlined, because GCC 12 would report a false overflow of the string.
-[[gnu::noinline]] std::string not_executed_message();
+std::string not_executed_message();
 
 // Sets the retriable error of a request that was not executed, in a response or in a part of one.
 template <class Part>
