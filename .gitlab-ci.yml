@@ -2,7 +2,7 @@
 # the project adds options, e.g. --budget 30m.  On the default branch, the cache collects the
 # results, and perf/history.html draws them.
 perf:
-  image: debian:12
+  image: debian:forky
   rules:
     - if: $CI_PIPELINE_SOURCE == "merge_request_event"
     - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
@@ -34,10 +34,7 @@ perf:
 # Runs the README's test command.  The runner must be privileged, because the tests need io_uring,
 # which Docker's default seccomp profile blocks.
 tests:
-  image: debian:$DEBIAN
-  parallel:
-    matrix:
-      - DEBIAN: ["12", "13"]
+  image: debian:forky
   rules:
     - if: $CI_PIPELINE_SOURCE == "merge_request_event"
     - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
@@ -47,7 +44,7 @@ tests:
   script:
     - scripts/check.sh
   cache:
-    key: ccache-$DEBIAN
+    key: ccache
     paths: [build/ccache]
   artifacts:
     when: always
@@ -55,12 +52,9 @@ tests:
     reports:
       junit: build/gate/junit.xml
 
-# Builds the Debian packages for a tag.
+# Builds the packages for Debian 13 for a tag.
 packages:
-  image: debian:$DEBIAN
-  parallel:
-    matrix:
-      - DEBIAN: ["12", "13"]
+  image: gcc:16-trixie
   rules:
     - if: $CI_COMMIT_TAG
   timeout: 60m

@@ -1,9 +1,6 @@
 # Adds a system test: a Python script that gets the path of walrus-harness and the other arguments.
 # Give a long test the property COST 100.  CTest then starts it early, and not alone at the end.
 function(walrus_harness_script_test name script)
-  # Debian's own interpreter first: it is the one that Debian's modules belong to.
-  find_program(WALRUS_PYTHON python3 PATHS /usr/bin NO_DEFAULT_PATH)
-  find_program(WALRUS_PYTHON python3 REQUIRED)
   add_test(NAME ${name} COMMAND ${WALRUS_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${script}
                                 $<TARGET_FILE:walrus-harness> ${ARGN})
   set_tests_properties(${name} PROPERTIES LABELS system TIMEOUT ${walrus_script_timeout_s}

@@ -7,7 +7,7 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 tree=build/gate
-options=(-D WALRUS_BUILD_BENCH=OFF -D WALRUS_BUILD_HARNESS=OFF)
+options=(-D WALRUS_BUILD_BENCH=OFF -D WALRUS_BUILD_HARNESS=OFF -D WALRUS_WERROR=OFF)
 if [[ ${1:-} == --unoptimized ]]; then
     shift
     tree=build/unoptimized

@@ -38,11 +38,11 @@
 #     differential  the same random requests to Kafka and to Walrus, on one broker and on three
 #     kafka-suite   Kafka's own integration tests on Walrus (needs Maven Central and namespaces)
 #     clients       Kafka Streams, Connect, Flink, Debezium and client libraries, on one broker and
-#                   on three (needs Maven Central, micromamba, a current Go, npm and pip)
-#     migration     migrations from real Kafka brokers (needs Maven Central and micromamba)
+#                   on three (needs Maven Central, Go, npm and pip)
+#     migration     migrations from real Kafka brokers (needs Maven Central)
 #     kubernetes    the Helm chart, and Kafka's Compose files (needs micromamba, git history)
-#     stores        the known crash defects of public stores (needs a current Go, npm and pip)
-#     known-losses  the published data losses of Kafka, NATS and Redis (needs a current Go)
+#     stores        the known crash defects of public stores (needs Go, npm and pip)
+#     known-losses  the published data losses of Kafka, NATS and Redis (needs Go)
 #     scenarios, partitions, mutants, gray, gray-kafka, gray-full   the other scenario suites
 # Examples:
 #   scripts/check.sh --only gate,slow,faults
@@ -161,9 +161,9 @@ done
 mapfile -t steps < <(printf '%s\n' "${unsliced_steps[@]}" dev "${slices[@]}" |
     grep -Fx "$(expand_steps "${steps[@]}")")
 
-export PATH=$PATH:$PWD/build/tools
-# From version 1.91 on, Cargo can keep compiled crates where all clones find them.  It trusts the
-# times of our own Rust files, so their contents name the directory.
+export PATH=$PWD/build/venv/bin:$PATH:$PWD/build/tools
+# Cargo keeps compiled crates where all clones find them.  It trusts the times of our own Rust
+# files, so their contents name the directory.
 rust_id=$(find compare harness scenarios -name '*.rs' 2>/dev/null | sort | xargs -r cat | cksum) ||
     true
 export CARGO_BUILD_BUILD_DIR=$cache/cargo/${rust_id%% *}
@@ -311,7 +311,7 @@ try_clients() {
 # try_migration SCRIPT ARGUMENT...
 try_migration() {
     install --with-clients && build gate walrusd walrus-cli &&
-        /usr/bin/python3 -B "walrus/tests/migration/$1" "$PWD/build/gate/walrus/node/walrusd" \
+        python3 -B "walrus/tests/migration/$1" "$PWD/build/gate/walrus/node/walrusd" \
             "$PWD/build/gate/walrus/client/cli/walrus-cli" "${@:2}"
 }
 
@@ -445,10 +445,10 @@ run_step() {
             install --with-helm && build gate walrusd walrus-cli &&
                 WALRUSD=$PWD/build/gate/walrus/node/walrusd \
                 WALRUS_CLI=$PWD/build/gate/walrus/client/cli/walrus-cli \
-                    /usr/bin/python3 -B walrus/tests/deployment/kafka_compose_test.py &&
+                    python3 -B walrus/tests/deployment/kafka_compose_test.py &&
                 WALRUSD_PREVIOUS=$(prepare upgrade) WALRUSD=$PWD/build/gate/walrus/node/walrusd \
                 WALRUS_CLI=$PWD/build/gate/walrus/client/cli/walrus-cli \
-                    /usr/bin/python3 -B walrus/tests/deployment/chart_test.py
+                    python3 -B walrus/tests/deployment/chart_test.py
             ;;
         differential) differential ;;
         clients) if [[ $1 == *.1 ]]; then try_clients 1; else try_clients 3; fi ;;

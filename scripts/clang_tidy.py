@@ -13,7 +13,6 @@ import argparse
 import hashlib
 import os
 import re
-import shutil
 import subprocess
 import sys
 import tempfile
@@ -27,9 +26,7 @@ from tidy_batches import Flags, batches, compile_flags, join_sources, restore_lo
 
 ROOT = Path(__file__).resolve().parent.parent
 OLDER = ROOT / "scripts" / "clang_tidy_older.txt"
-# Version 14, Debian 12's default, cannot parse the ranges of GCC 12's standard library.  Version 22
-# is several times faster than 16, because it does not analyse system headers.
-CLANG_TIDY = next(filter(shutil.which, ("clang-tidy-22", "clang-tidy-16")), "clang-tidy")
+CLANG_TIDY = "clang-tidy-22"
 COMPILE_ERROR = "[clang-diagnostic-error]"
 # Version 22 does not see that SnapshotMap::emplace() moves its parameter.
 FALSE_FINDING = re.compile(r"/snapshot_map\.h:.*parameter 'value'.*unnecessary-value-param")

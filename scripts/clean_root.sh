@@ -2,7 +2,8 @@
 # Follows the documented commands in a clean Debian system, as a user with sudo.  It tests the last
 # commit.  Run it as root, with debootstrap installed.
 #   clean_root.sh [OPTION...] STEP... [-- COMMAND...]
-#     --suite NAME    bookworm (Debian 12) or trixie (Debian 13, the default)
+#     --suite NAME    a Debian release (default: forky).  Only the step archive works on a release
+#                     without GCC 16, such as bookworm.
 #     --root DIR      the system's directory (default: build/roots/SUITE).  An existing system is
 #                     reused with its packages and builds, so delete it for a clean run.
 #     --tarball       unpack a source tarball instead of cloning
@@ -20,7 +21,7 @@
 #     check, compare  scripts/check.sh and scripts/compare.sh
 # Examples:
 #   sudo scripts/clean_root.sh quickstart embed check
-#   sudo scripts/clean_root.sh --suite bookworm --tarball --unoptimized quickstart packages
+#   sudo scripts/clean_root.sh --tarball --unoptimized quickstart packages
 set -euo pipefail
 repository=$(realpath "$(dirname "${BASH_SOURCE[0]}")/..")
 
@@ -29,7 +30,7 @@ die() {
     exit "${2:-1}"
 }
 
-suite=trixie
+suite=forky
 root=
 origin=clone
 compiler_flags=
@@ -81,7 +82,8 @@ create_system() {
         die "$root is not empty and is not a system of this script; choose another --root"
     echo "clean_root.sh: installing $suite into $root"
     mkdir -p "$root"
-    debootstrap --variant=minbase --include=sudo "$suite" "$root" >/dev/null ||
+    # All releases share the script of sid, and an older debootstrap does not know the newer names.
+    debootstrap --variant=minbase --include=sudo "$suite" "$root" "" sid >/dev/null ||
         die "debootstrap failed; read $root/debootstrap/debootstrap.log, then delete $root"
     echo "$suite" >"$marker"
 }

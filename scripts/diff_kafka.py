@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Sends the same random requests to Apache Kafka and to Walrus, and compares the responses."""
 
 import argparse

@@ -16,5 +16,5 @@ build=$(realpath -m "${1:-$root/build/release}")
 export WALRUSD=${WALRUSD:-$build/walrus/node/walrusd}
 export WALRUS_CLI=${WALRUS_CLI:-$build/walrus/client/cli/walrus-cli}
 
-python3 -B "$root/scripts/docs/generate.py"
-python3 -B "$root/walrus/tests/e2e/manual_test.py" --update
+"$root/build/venv/bin/python3" -B "$root/scripts/docs/generate.py"
+"$root/build/venv/bin/python3" -B "$root/walrus/tests/e2e/manual_test.py" --update

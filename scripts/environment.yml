@@ -7,9 +7,9 @@ channels:
 dependencies:
   # The programs run on any system with this version of glibc or a newer one.
   - sysroot_linux-64=2.34
-  - gcc
-  - gxx
-  - cmake
+  - gcc>=16
+  - gxx>=16
+  - cmake>=4.4
   - ninja
   - pkg-config
   - ccache

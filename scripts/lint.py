@@ -28,10 +28,7 @@ def commands(paths: list[str]) -> list[list[str]]:
     wanted = (
         (["shellcheck"], shell),
         (["flake8", "--max-line-length=100"], python),
-        # A library's annotations differ between Debian releases, so an ignore can be needed on one
-        # release and unused on another.
-        (["mypy", "--strict", "--no-warn-unused-ignores", "--follow-imports=silent",
-          "--no-error-summary"], typed),
+        (["mypy", "--strict", "--follow-imports=silent", "--no-error-summary"], typed),
     )
     return [[*command, *files] for command, files in wanted if files]
 

@@ -98,16 +98,20 @@ choose_source() {
 }
 
 build() {
-    local tree=$source/build/packaging options=()
+    local tree=$source/build/packaging options=() link=-Wl,-z,relro,-z,now
     if [ "$only" = archive ]; then
         # The staged programs must find the environment's libraries until the archive has them.
         tree+=-archive
         options=(-DCMAKE_INSTALL_LIBDIR=lib "-DCMAKE_INSTALL_RPATH=$environment/lib")
+    elif ! dpkg --search "$(realpath "$("${CXX:-c++}" -print-file-name=libstdc++.so)")" &>/dev/null
+    then
+        # The compiler is not Debian's, so no package has its C++ library.
+        link+=" -static-libstdc++ -static-libgcc"
     fi
     # A package is built once and run often, so its cold code is optimised in full too.
     cmake -S "$source" -B "$tree" --preset "$preset" -DCMAKE_INSTALL_PREFIX=/usr "${options[@]}" \
         -DWALRUS_COLD_FLAGS=-O2 "-DCMAKE_CXX_FLAGS_RELWITHDEBINFO=-O2 -g1" \
-        -DWALRUS_COMPARE_UPSTREAM=OFF -DCMAKE_EXE_LINKER_FLAGS=-Wl,-z,relro,-z,now >/dev/null
+        -DWALRUS_COMPARE_UPSTREAM=OFF "-DCMAKE_EXE_LINKER_FLAGS=$link" >/dev/null
     cmake --build "$tree" -j "$jobs"
     rm -rf "$stage"
     DESTDIR=$stage cmake --install "$tree" >/dev/null

@@ -1,20 +1,20 @@
 #!/usr/bin/env bash
-# Installs the dependencies of Walrus through apt, on Debian 12, Debian 13 or Ubuntu 24.04.  Without
-# options, it installs everything that scripts/check.sh needs.  It is safe to run again: if nothing
-# is missing, it changes nothing and does not use the network.
+# Installs the dependencies of Walrus through apt and pip, on Debian or Ubuntu.  Without options, it
+# installs everything that scripts/check.sh needs.  It is safe to run again: if nothing is missing,
+# it changes nothing and does not use the network.  GCC 16 and, for the tests, Python 3.15 must be on
+# PATH, unless apt has them.
 #   setup.sh [OPTION...]
 #     --minimal         only what walrusd and walrus-cli need, and kcat for the quickstart
 #     --without-checks  omit what only the tests need; the rest is enough for walrus-harness
-#     --without-rust    omit Rust, which only the comparison with the original Rust Walrus needs
+#     --without-rust    omit the crates, which the comparison with the original Rust Walrus needs
 #     --with-kafka      add Java, Maven and a Kafka broker to compare against
 #     --with-kafka-tests  add Java, Maven and Kafka's test jars for scripts/kafka_suite.py
-#     --with-clients    add Kafka, a JDK, PostgreSQL and Node for scripts/clients.sh (an old Node
-#                       needs micromamba)
+#     --with-clients    add Kafka, a JDK and PostgreSQL for scripts/clients.sh (needs Node.js 26)
 #     --with-minio      add MinIO for the tests of object storage (needs micromamba)
 #     --with-helm       add Helm and a Kubernetes API server for the chart (needs micromamba)
-#     --with-nats       build a current NATS server for scenarios/known (needs Go 1.26)
+#     --with-nats       build a current NATS server for scenarios/known (needs Go 1.27)
 #     --with-packaging  add the tools of scripts/package.sh
-#     --list            print the apt packages, except Java, Maven and Rust, and install nothing
+#     --list            print the apt packages, except Java, Maven and Python 3.15, and install nothing
 # For other distributions, see walrus/docs/operations/install.md.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
@@ -57,19 +57,11 @@ done
 # Prints a field of os-release(5).
 os_field() { sed -n "s/^$1=//p" /etc/os-release 2>/dev/null | tr -d '"' || true; }
 
-# Debian 12's default Clang cannot compile GCC 12's ranges, and its default Rust is too old.
-clang_suffix=
-cargo_package=cargo
-if grep -qs '^12\.' /etc/debian_version || [[ $(os_field VERSION_CODENAME) == bookworm ]]; then
-    clang_suffix=-16
-    cargo_package=cargo-web
-fi
-
 packages=(
     # Build.
-    cmake         # 3.25 or newer
+    pipx          # installs CMake, which is too old in Debian
     ninja-build   # generator of every preset
-    g++           # compiler: C++20
+    g++           # compiler, unless a newer one is on PATH
     pkg-config    # finds liburing and ISA-L
     git           # commit in `walrus::build_commit()` and in results
     ccache        # one compilation for what several presets share
@@ -123,25 +115,20 @@ else
 fi
 if $with_checks; then
     packages+=(
-        "clang$clang_suffix"            # fuzz preset
-        "libclang-rt$clang_suffix-dev"  # libFuzzer and sanitizers of clang
-        "clang-tidy$clang_suffix"       # .clang-tidy
+        clang-22             # fuzz preset
+        libclang-rt-22-dev   # libFuzzer and sanitizers of clang
+        clang-tidy-22        # .clang-tidy
         clang-format         # .clang-format
         procps               # scripts/checks/suite.py
         mold                 # links the test programs faster
-        shellcheck           # scripts/lint.py, with the next two
-        flake8
-        mypy
+        shellcheck           # scripts/lint.py
         libgtest-dev         # unit tests
         libgmock-dev         # matchers
         libbenchmark-dev     # *_bench.cc
         libmimalloc-dev      # allocator of the simulator's tests
         patchelf             # scripts/bundle_libraries_test.py
-        python3-jsonschema   # harness/report/schema_test.py
-        python3-yaml         # harness/gate/gate_test.py, and jq
-        jq
-        hyperfine            # harness/gate/command/gate_tools_test.py, with the next one
-        python3-pytest-benchmark
+        jq                   # harness/gate/gate_test.py
+        hyperfine            # harness/gate/command/gate_tools_test.py
         xz-utils             # the archives of walrus/tests/released
         openssl              # certificates for walrus/tests/e2e/cluster_tls_test.py
         openssh-client       # harness/hosts/hosts_test.py; fetch_sshd adds the server
@@ -149,9 +136,8 @@ if $with_checks; then
         # Clients that the server's tests use.
         curl                 # the commands of the manual use it
         kcat
-        python3-confluent-kafka
+        python3-confluent-kafka  # old clients; scripts/requirements.txt has the current ones
         python3-kafka
-        python3-botocore     # walrus/tests/objectstore: the reference for S3 signatures
         # The example drivers in scenarios/drivers; fetch_other_servers adds the servers.
         python3-redis
         redis-tools
@@ -160,7 +146,6 @@ if $with_checks; then
     [[ -n $(os_field UBUNTU_CODENAME) ]] || packages+=(chromium)
 fi
 if $with_packaging; then packages+=(debhelper help2man patchelf po-debconf); fi
-if $with_kafka; then packages+=(python3-kafka); fi # scripts/diff_kafka.py
 if $with_kafka_tests; then packages+=(iproute2 openssl); fi
 if $with_clients; then
     packages+=(kcat python3-pip)
@@ -184,10 +169,6 @@ die() {
 missing_packages() {
     local package
     for package in "${packages[@]}"; do
-        # Version 22 is much faster, but Debian 12 has it only among its security updates.
-        if [[ $package == clang-tidy* ]] && apt-cache show clang-tidy-22 &>/dev/null; then
-            package=clang-tidy-22
-        fi
         grep -qx "$package" <<<"$installed" || echo "$package"
     done
 }
@@ -226,16 +207,37 @@ install_packages() {
         die "apt-get update failed: is the package mirror reachable (proxy, DNS, sources)?"
     mapfile -t missing < <(missing_packages)
     apt install -y --no-install-recommends "${missing[@]}" ||
-        die "apt-get could not install: ${missing[*]}. This script is for Debian 12, Debian 13 and
-Ubuntu 24.04 with 'universe', and this system is $(os_field PRETTY_NAME). $other_systems"
+        die "apt-get could not install: ${missing[*]}. This script is for Debian 12 or newer, and
+this system is $(os_field PRETTY_NAME). $other_systems"
 }
 
-# compare/upstream: a Rust toolchain and the original crate with what it is made of.  Everything
-# else does without, so a failure is told and no more.
-rust_is_new() {
+# has_version MINIMUM PROGRAM
+has_version() {
     local version
-    version=$(cargo --version 2>/dev/null | grep -oE '[0-9]+\.[0-9]+\.[0-9]+' | head -n 1)
-    dpkg --compare-versions "${version:-0}" ge 1.85
+    version=$("$2" --version 2>/dev/null | grep -oE '[0-9]+\.[0-9]+\.[0-9]+' | head -n 1) || true
+    dpkg --compare-versions "${version:-0}" ge "$1"
+}
+
+install_cmake() {
+    has_version 4.4 cmake && return
+    echo "setup.sh: installing CMake into /usr/local/bin"
+    "${as_root[@]}" env PIPX_HOME=/opt/pipx PIPX_BIN_DIR=/usr/local/bin \
+        pipx install --force 'cmake>=4.4' >/dev/null
+}
+
+# The environment is complete when the file that lists its packages lies in it.
+install_python_packages() {
+    local version
+    version=$(<.python-version)
+    cmp -s scripts/requirements.txt build/venv/requirements.txt &&
+        has_version "$version" build/venv/bin/python3 && return
+    if ! "python$version" -c 'import ensurepip' 2>/dev/null; then
+        { apt update && apt install -y --no-install-recommends "python$version-venv"; } || return
+    fi
+    echo "setup.sh: installing scripts/requirements.txt into build/venv"
+    "python$version" -m venv --clear build/venv &&
+        build/venv/bin/pip install --quiet --requirement scripts/requirements.txt &&
+        cp scripts/requirements.txt build/venv/
 }
 
 fetch_crates() {
@@ -248,13 +250,9 @@ fetch_crates() {
         --manifest-path harness/gate/command/criterion_example/Cargo.toml
 }
 
+# Fetches the original crate and its dependencies.  Only compare/upstream needs them.
 prepare_upstream() {
-    if ! rust_is_new; then
-        echo "setup.sh: installing $cargo_package"
-        # The package replaces an older rustc and does not live beside rustup's: nothing is removed.
-        apt update || return
-        apt install -y --no-install-recommends --no-remove "$cargo_package" || return
-    fi
+    has_version 1.100 cargo || return
     if fetch_crates --offline 2>/dev/null; then
         echo "setup.sh: the crates of compare/upstream are there"
         return
@@ -336,7 +334,7 @@ fetch_sshd() {
 # Builds a current nats-server into build/tools.  Debian 12 has NATS 2.9, which cannot sync before
 # it acknowledges.
 build_current_nats() {
-    local version=v2.15.3
+    local version=v2.15.4
     [[ $(build/tools/nats-server --version 2>/dev/null) == *"$version" ]] && return
     echo "setup.sh: building nats-server $version"
     GOBIN=$PWD/build/tools CGO_ENABLED=0 go install "github.com/nats-io/nats-server/v2@$version"
@@ -360,19 +358,18 @@ fetch_helm() {
         mkdir -p build/tools && ln -sf ../helm/bin/{etcd,kube-apiserver,kubectl,helm} build/tools/
 }
 
-# Installs Node from conda-forge into build/node, unless the installed version is new enough.
-fetch_node() {
-    local version
-    version=$(PATH=$PWD/build/node/bin:$PATH node --version 2>/dev/null) || version=v0
-    dpkg --compare-versions "${version#v}" ge 22.22 && return
-    echo "setup.sh: fetching Node"
-    micromamba create --quiet --yes --prefix "$PWD/build/node" --override-channels \
-        --channel conda-forge 'nodejs>=22.22,<23' >&2
-}
-
 install_packages
-if $with_clients && ! fetch_node; then
-    die "cannot install Node: --with-clients needs micromamba, or Node 22.22 or later, on PATH."
+if ! has_version 16 "${CXX:-c++}"; then
+    die "Walrus needs GCC 16, but '${CXX:-c++}' is older. Put a newer one on PATH, or set CC and CXX.
+See 'Toolchain' in walrus/docs/operations/install.md."
+fi
+install_cmake || die "cannot install CMake 4.4: is PyPI reachable? You can also put it on PATH."
+if $with_checks && ! install_python_packages; then
+    die "cannot install scripts/requirements.txt: the tests need python$(<.python-version) on PATH, and
+access to PyPI. See 'Toolchain' in walrus/docs/operations/install.md."
+fi
+if $with_clients && ! has_version 26 node; then
+    die "--with-clients needs Node.js 26 or newer on PATH."
 fi
 if $with_helm && ! fetch_helm; then
     die "cannot install Helm: --with-helm needs micromamba on PATH. You can also put helm, kubectl,
@@ -383,7 +380,7 @@ if $with_minio && ! fetch_minio; then
 minio into build/tools."
 fi
 if $with_nats && ! build_current_nats; then
-    die "cannot build nats-server: --with-nats needs Go 1.26 or newer on PATH. You can also put a
+    die "cannot build nats-server: --with-nats needs Go 1.27 or newer on PATH. You can also put a
 released nats-server into build/tools."
 fi
 if $with_kafka_tests &&
@@ -413,7 +410,7 @@ if $with_checks && ! fetch_jars "TLC, the model checker" walrus/spec/pom.xml bui
 against its specification. Everything else is complete." >&2
 fi
 if $with_rust && ! prepare_upstream; then
-    echo "setup.sh: WARNING: no Rust 1.85 or no crates: walrus-harness will be built
+    echo "setup.sh: WARNING: no Rust 1.100 or no crates: walrus-harness will be built
 without the original crate (driver upstream). Everything else is complete." >&2
 fi
 echo "setup.sh: done"

@@ -9,7 +9,7 @@ permissions:
 jobs:
   record:
     runs-on: ubuntu-latest
-    container: debian:12
+    container: debian:forky
     timeout-minutes: 360  # A bisection builds up to eight more commits.
     env:
       BEFORE: ${{ github.event.before }}

@@ -11,7 +11,7 @@ concurrency:
 jobs:
   gate:
     runs-on: ubuntu-latest  # A runner of your own gives fewer inconclusive rows.
-    container: debian:12
+    container: debian:forky
     timeout-minutes: 150  # Three builds from nothing, and two comparisons of 20 minutes.
     steps:
       - name: Git, for the checkout

@@ -9,15 +9,10 @@ permissions:
   contents: read
 jobs:
   debian:
-    strategy:
-      matrix:
-        debian: [12, 13]
     runs-on: ubuntu-latest
-    container: debian:${{ matrix.debian }}
+    container: gcc:16-trixie
     timeout-minutes: 60
     steps:
-      - name: Install git for the checkout
-        run: apt-get update && apt-get install -y git
       - uses: actions/checkout@v4
       - name: Build the packages
         run: |
@@ -26,7 +21,7 @@ jobs:
           scripts/package.sh --only debian
       - uses: actions/upload-artifact@v4
         with:
-          name: debian-${{ matrix.debian }}
+          name: debian-13
           path: build/packages
   archive:
     runs-on: ubuntu-latest

@@ -1,5 +1,5 @@
-# Runs the README's test command on both supported Debian releases.  scripts/clean_root.sh runs the
-# same commands without GitHub.
+# Runs the README's test command on Debian's testing release, which has GCC 16 and Python 3.15.
+# scripts/clean_root.sh runs the same commands without GitHub.
 name: tests
 on:
   pull_request:
@@ -12,13 +12,9 @@ concurrency:
   cancel-in-progress: true
 jobs:
   check:
-    strategy:
-      fail-fast: false
-      matrix:
-        debian: [12, 13]
     runs-on: ubuntu-latest
     container:
-      image: debian:${{ matrix.debian }}
+      image: debian:forky
       # The tests need io_uring, which Docker's default seccomp profile blocks.
       options: --privileged --init
     timeout-minutes: 90
@@ -31,8 +27,8 @@ jobs:
       - uses: actions/cache@v4
         with:
           path: /var/cache/ccache
-          key: ccache-${{ matrix.debian }}-${{ github.sha }}
-          restore-keys: ccache-${{ matrix.debian }}-
+          key: ccache-${{ github.sha }}
+          restore-keys: ccache-
       - name: Build and test
         run: |
           git config --global --add safe.directory "$PWD"
@@ -40,5 +36,5 @@ jobs:
       - uses: actions/upload-artifact@v4
         if: failure()
         with:
-          name: logs-debian-${{ matrix.debian }}
+          name: logs
           path: build/check

@@ -310,12 +310,13 @@ class ShippedDrivers(HarnessCase):
         self.expect(20, "lost-write", "run", "out1/failure.toml")
 
     def test_transactions_work_through_a_client_program(self):
-        if subprocess.run(["/usr/bin/python3", "-c", "import confluent_kafka"]).returncode != 0:
-            self.skipTest("python3-confluent-kafka is not installed")
+        if subprocess.run([sys.executable, "-c", "import confluent_kafka"]).returncode != 0:
+            self.skipTest("confluent-kafka is not installed")
         walrusd = HARNESS.parent.parent / "walrus/node/walrusd"
         self.driver(start=f"'{walrusd}' --data-dir {{data}} --kafka-port {{port.client}} "
                           "--client-port 0 --admin-port 0 --raft-port {port.peer}",
-                    client=f"/usr/bin/python3 '{Path(__file__).with_name('test_kafka_client.py')}' "
+                    client=f"'{sys.executable}' "
+                           f"'{Path(__file__).with_name('test_kafka_client.py')}' "
                            "{addresses}", transactions=True)
         self.expect(0, r"records: [1-9].* acknowledged, [1-9]\d* aborted", "run", self.scenario(),
                     "--set", "load.transaction=5", "--set", "phases.steady=4s")

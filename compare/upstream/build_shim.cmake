@@ -4,7 +4,7 @@
 # absent must cost the driver and nothing else.  Sets `reason_var` to "" and defines
 # walrus::upstream_shim, or sets it to why not.
 
-set(WALRUS_UPSTREAM_MIN_RUST 1.85)  # rust-version of shim/Cargo.toml
+set(WALRUS_UPSTREAM_MIN_RUST 1.100)  # rust-version of shim/Cargo.toml
 
 function(walrus_build_upstream_shim reason_var)
   set(source ${PROJECT_SOURCE_DIR}/compare/upstream/shim)
@@ -12,14 +12,14 @@ function(walrus_build_upstream_shim reason_var)
 
   find_program(WALRUS_CARGO cargo HINTS $ENV{HOME}/.cargo/bin)
   if(NOT WALRUS_CARGO)
-    set(${reason_var} "cargo was not found (scripts/setup.sh installs it as cargo-web)" PARENT_SCOPE)
+    set(${reason_var} "cargo was not found" PARENT_SCOPE)
     return()
   endif()
   execute_process(COMMAND ${WALRUS_CARGO} --version --verbose OUTPUT_VARIABLE about ERROR_QUIET)
   string(REGEX MATCH "[0-9]+\\.[0-9]+\\.[0-9]+" version "${about}")
   string(REGEX REPLACE ".*host: ([^\n]+).*" "\\1" host "${about}")
   if(version VERSION_LESS WALRUS_UPSTREAM_MIN_RUST)
-    set(${reason_var} "cargo ${version} is older than ${WALRUS_UPSTREAM_MIN_RUST} (cargo-web)"
+    set(${reason_var} "cargo ${version} is older than ${WALRUS_UPSTREAM_MIN_RUST}"
         PARENT_SCOPE)
     return()
   endif()

@@ -202,7 +202,7 @@ class Gate(InDirectory):
     def test_a_planted_method_of_a_java_program_leads(self):
         if not succeeds(["java", "-XX:+UnlockDiagnosticVMOptions", "-XX:-DumpPerfMapAtExit", "-m",
                          "jdk.compiler/com.sun.tools.javac.Main", "--version"]):
-            self.skipTest("no JDK 17 or later")
+            self.skipTest("no JDK")
         for planted, side in (("false", "old"), ("true", "new")):
             (self.work / side / "Work.java").write_text(JAVA.replace("PLANTED", planted))
             subprocess.run(["java", "-m", "jdk.compiler/com.sun.tools.javac.Main",

@@ -3,7 +3,7 @@
 
   schema_test.py HARNESS PROJECT
 
-Exit code 77 (skipped) when the jsonschema module is missing (Debian: python3-jsonschema).
+Exit code 77 (skipped) when the jsonschema module is missing.
 """
 
 import copy
@@ -153,7 +153,7 @@ if __name__ == "__main__":
     try:
         import jsonschema
     except ImportError:
-        print("SKIPPED: no jsonschema module; install python3-jsonschema (scripts/setup.sh)")
+        print("SKIPPED: no jsonschema module; scripts/setup.sh installs it")
         sys.exit(SKIPPED)
     harness, project = (Path(argument) for argument in sys.argv[1:3])
     unittest.main(argv=sys.argv[:1] + sys.argv[3:])

@@ -12,7 +12,7 @@ import json
 import sys
 from typing import Any
 
-import redis  # type: ignore[import]
+import redis  # type: ignore[import-not-found]
 
 Message = dict[str, Any]
 TIMEOUTS = {"socket_timeout": 2, "socket_connect_timeout": 2}
@@ -26,7 +26,7 @@ NODES = endpoints(sys.argv[1])
 SERVERS = endpoints(sys.argv[3]) if "--sentinel" in sys.argv else NODES
 SENTINEL: Any = None
 if "--sentinel" in sys.argv:
-    SENTINEL = redis.Sentinel(NODES, **TIMEOUTS)  # type: ignore[no-untyped-call]
+    SENTINEL = redis.Sentinel(NODES, **TIMEOUTS)
 PRIMARY = SENTINEL.master_for("primary") if SENTINEL else redis.Redis(*NODES[0], **TIMEOUTS)
 
 

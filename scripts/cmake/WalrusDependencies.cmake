@@ -49,6 +49,8 @@ endif()
 
 if(WALRUS_BUILD_TESTS)
   find_package(GTest CONFIG REQUIRED)
+  # scripts/setup.sh installs the tests' Python packages there.
+  find_program(WALRUS_PYTHON python3 HINTS ${PROJECT_SOURCE_DIR}/build/venv/bin NO_CACHE REQUIRED)
 endif()
 if(WALRUS_BUILD_BENCH)
   find_package(benchmark CONFIG REQUIRED)

@@ -1,6 +1,6 @@
 """Builds and parses record batches with kafka-python."""
 
-from kafka.record import default_records  # type: ignore[import]
+from kafka.record import default_records  # type: ignore[import-untyped]
 
 from lib.kafka_codec import Message
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures the time from `walrus-cli topics restore` until a deleted topic is readable.
 
     topic_restore.py WALRUSD WALRUS_CLI [--gigabytes 10] [--partitions 8]

@@ -9,9 +9,6 @@ walrus_test(walrus_rdkafka_test LABEL system SOURCES librdkafka/rdkafka_test.cc
 walrus_build_paths(walrus_rdkafka_test WALRUSD_PROGRAM=$<TARGET_FILE:walrusd>)
 add_dependencies(walrus_rdkafka_test walrusd)
 
-# Debian's own interpreter has Debian's kafka-python.
-find_program(WALRUS_SYSTEM_PYTHON python3 PATHS /usr/bin NO_DEFAULT_PATH)
-find_program(WALRUS_SYSTEM_PYTHON python3 REQUIRED)
 set(programs
   access_matrix_test
   access_test
@@ -118,7 +115,7 @@ set(environment WALRUSD=$<TARGET_FILE:walrusd> WALRUS_CLI=${WALRUS_E2E_CLI})
 foreach(path IN LISTS programs)
   get_filename_component(name ${path} NAME)
   add_test(NAME e2e.${name}
-           COMMAND ${WALRUS_SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${path}.py)
+           COMMAND ${WALRUS_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${path}.py)
   set_tests_properties(e2e.${name} PROPERTIES LABELS "system;e2e" TIMEOUT ${walrus_script_timeout_s}
                        SKIP_RETURN_CODE 77 ENVIRONMENT "${environment}")
   if(name IN_LIST threaded_programs)
@@ -128,6 +125,14 @@ foreach(path IN LISTS programs)
     # A small machine defaults to one event loop, which the build without sanitizers covers.
     set_property(TEST e2e.${name} APPEND PROPERTY ENVIRONMENT WALRUS_LOOPS=3)
   endif()
+endforeach()
+
+# Debian's clients are older than those of build/venv, and so use older versions of the APIs.
+foreach(name IN ITEMS kafka_python_test transactions_test)
+  add_test(NAME e2e.${name}_old_clients
+           COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py)
+  set_tests_properties(e2e.${name}_old_clients PROPERTIES LABELS system SKIP_RETURN_CODE 77
+                       TIMEOUT ${walrus_script_timeout_s} ENVIRONMENT "${environment}")
 endforeach()
 
 # CTest starts the tests with the highest cost first, so that no long test runs alone at the end.
@@ -151,10 +156,10 @@ add_dependencies(walrus_e2e_programs walrusd walrus-cli walrus-replicas walrus_l
 # The manual: its commands print what the pages show, and its generated references are current.
 foreach(pages IN ITEMS Basics Operations Security)
   add_test(NAME docs.${pages}
-           COMMAND ${WALRUS_SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/manual_test.py ${pages})
+           COMMAND ${WALRUS_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/manual_test.py ${pages})
 endforeach()
 add_test(NAME docs.reference
-         COMMAND ${WALRUS_SYSTEM_PYTHON} -B ${PROJECT_SOURCE_DIR}/scripts/docs/generate.py --check)
+         COMMAND ${WALRUS_PYTHON} -B ${PROJECT_SOURCE_DIR}/scripts/docs/generate.py --check)
 set_tests_properties(docs.Basics docs.Operations docs.Security docs.reference
                      PROPERTIES LABELS system TIMEOUT ${walrus_script_timeout_s} SKIP_RETURN_CODE 77
                      ENVIRONMENT "${environment}")

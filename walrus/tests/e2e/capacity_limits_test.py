@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A capacity limit shows in the metrics, the server log, doctor and the manual before it is hit."""
 
 import json

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The subcommands of walrus-cli agree on connection settings, whichever client they use."""
 
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Compacted topics: reading across gaps, DeleteRecords, size retention and reported configs."""
 
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The topic config compression.type and its levels, on one broker and on three."""
 
 import gzip

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A broker spreads its partitions over several data directories, and survives the loss of one.
 
 data_directories_test.py --make ARCHIVE stores a directory with an unfinished move as a fixture.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """`cluster scrub` repairs corrupt replicas, and `cluster recover` survives a lost majority."""
 
 import json
@@ -9,7 +9,7 @@ import unittest
 from pathlib import Path
 from typing import Any
 
-from confluent_kafka import Producer, TopicPartition  # type: ignore
+from confluent_kafka import Producer, TopicPartition
 
 from lib.committed import committed_offset, consumer_of, read
 from lib.kafka_wire import Wire, batch

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A fetch of a session visits only the partitions that have changed."""
 
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Leader hints (KIP-951): a broker that does not lead a partition names the broker that does."""
 
 import contextlib

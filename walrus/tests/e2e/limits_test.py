@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Many at once: partitions in a fetch, topics in a request, offsets on a page, readers that leave."""
 
 import json

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """walrus-cli migrate, backup and restore succeed only if the target has and keeps everything.
 
 The source is a Walrus broker.  The tests in walrus/tests/migration use Kafka.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What clients see when brokers die: the replica list, the ISR and min.insync.replicas."""
 
 import os

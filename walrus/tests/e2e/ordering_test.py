@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Requests that a client sends without waiting for answers take effect in their order."""
 
 import threading

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Timestamp limits, LogAppendTime, segment rollovers and the announced Kafka version."""
 
 import json

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What a producer may send, and how one goes on that the log does not know."""
 
 import zlib

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Racks: placement, voters, the loss of a rack, and reads from followers (KIP-392)."""
 
 import json

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A running broker that cannot work sends its clients away, and the operator is told."""
 
 import contextlib

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What a partition knows of its records' times: seeking by one, a producer's and the broker's."""
 
 import random

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Migrates, backs up and restores old and current versions of Kafka, and compares the results.
 
 Each source has a zstd topic.  Versions before 4 run with ZooKeeper, and also store the message
@@ -13,7 +13,8 @@ import tempfile
 from contextlib import ExitStack, closing
 from pathlib import Path
 
-from confluent_kafka.admin import AdminClient, NewTopic  # type: ignore[import]
+from confluent_kafka.admin import AdminClient
+from confluent_kafka.cimpl import NewTopic
 
 from lib.changing_source import migrate_changing_source, records
 from lib.kafka_brokers import ROOT, KafkaBroker, wait_for_port

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Migrates three Kafka brokers to three Walrus brokers under load, and measures the pause.
 
 The source has compacted, trimmed and transactional topics, a consumer group, ACLs and a listener
@@ -15,8 +15,9 @@ import time
 from contextlib import ExitStack, closing
 from pathlib import Path
 
-from confluent_kafka import Consumer, Producer, TopicPartition  # type: ignore[import]
-from confluent_kafka.admin import AdminClient, NewTopic  # type: ignore[import]
+from confluent_kafka import Consumer, Producer, TopicPartition
+from confluent_kafka.admin import AdminClient
+from confluent_kafka.cimpl import NewTopic
 
 from lib.kafka_brokers import ROOT, wait_for_port
 from lib.one_and_three import CLUSTER_SECRET, start_cluster
@@ -80,7 +81,7 @@ def kafka_tool(name: str, address: str, arguments: str) -> None:
 
 class Load:
     def __init__(self, address: str) -> None:
-        base: dict[str, object] = {"bootstrap.servers": address, "log_level": 0}
+        base: dict[str, str | int | float | bool] = {"bootstrap.servers": address, "log_level": 0}
         admin = AdminClient(base)
         for created in admin.create_topics([NewTopic(name, PARTITIONS, 3, config=config)
                                             for name, config in TOPICS.items()]).values():

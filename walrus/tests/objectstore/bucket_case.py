@@ -8,7 +8,7 @@ import subprocess
 from pathlib import Path
 from typing import Any
 
-from confluent_kafka import Producer  # type: ignore
+from confluent_kafka import Producer
 
 from buckets import KEYS, MinioBucket
 from lib.cluster import Cluster

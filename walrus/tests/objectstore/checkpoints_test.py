@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The operator's commands for checkpoints: listing, verifying and restoring a topic."""
 
 import json

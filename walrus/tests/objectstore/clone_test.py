@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A copy of a broker's data directory, started with the object store of the original."""
 
 import shutil

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Compares walrusd's signatures with botocore's, for each source of credentials.
 
 One mock on loopback plays the S3 API, the Security Token Service, and the metadata services of a

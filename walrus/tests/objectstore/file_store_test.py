@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs the tests of tiering and of restores on a file:// store, which needs no server."""
 
 import unittest

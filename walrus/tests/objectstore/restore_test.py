@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Restores of a cluster from its checkpoints in a real MinIO."""
 
 import itertools
@@ -9,7 +9,7 @@ from pathlib import Path
 from threading import Event
 from unittest import mock
 
-from confluent_kafka import Producer, TopicPartition  # type: ignore
+from confluent_kafka import Producer, TopicPartition
 
 from bucket_case import EARLIEST_LOCAL, LATEST, TIERED, BucketCase
 from buckets import KEYS, MinioBucket, exit_without_minio

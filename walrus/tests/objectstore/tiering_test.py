@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tiered topics on a real MinIO: reads, failover, outages, damage and deletion."""
 
 import unittest

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """walrus-cli backup, restore and migrate: run twice at once, and against old metadata."""
 
 import contextlib

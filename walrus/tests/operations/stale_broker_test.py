@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Administrative requests to a broker that has missed the latest changes, and two at once."""
 
 import re

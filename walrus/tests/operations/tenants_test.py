@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Many users and ACLs, and the quotas of client ids, on three secured brokers with three loops."""
 
 import base64

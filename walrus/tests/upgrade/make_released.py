@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """make_released.py WALRUSD DIRECTORY: makes archives for released_test.py with that program.
 
 A new release that stores something in another way adds what it leaves: everything below that is new

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Opens users, ACLs and quotas that are stored in pages, and a backup and a checkpoint of them.
 
 released_access_test.py --make ARCHIVE creates such an archive with the current programs.

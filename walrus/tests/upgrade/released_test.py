@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What earlier releases left on their disks opens whole: released/README.md.
 
 Each archive in `released` is a test.  It has a manifest of what was acknowledged; everything that is

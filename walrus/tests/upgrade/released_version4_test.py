@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Opens what cluster version 4 stores: a rack, a start offset and a group with both protocols.
 
 released_version4_test.py --make ARCHIVE creates such an archive with the current broker.

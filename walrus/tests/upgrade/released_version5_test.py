@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Opens what cluster version 5 stores: a reassignment, a default rotation and a sparse segment.
 
 released_version5_test.py --make ARCHIVE creates such an archive with the current broker.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Opens what cluster version 6 stores: a tiered topic or a share group, and their bucket.
 
 released_version6_test.py --make ARCHIVE, --make-share ARCHIVE and --make-backup ARCHIVE create such
@@ -14,7 +14,7 @@ import unittest
 from contextlib import closing
 from pathlib import Path
 
-from confluent_kafka import Producer, TopicPartition  # type: ignore
+from confluent_kafka import Producer, TopicPartition
 
 from lib.committed import committed_offset, consumer_of, read
 from lib.kafka_wire import Wire, batch

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Opens what cluster version 7 stores: topic records in a snapshot, and their commands in the log.
 
 released_version7_test.py --make ARCHIVE creates such an archive with the current programs.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Opens what cluster version 8 stores: restored topics, and a checkpoint of format 2.
 
 released_version8_test.py --make ARCHIVE creates such an archive with the current programs.

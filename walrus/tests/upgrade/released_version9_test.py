@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Opens what cluster version 9 stores: incomplete replicas, and a checkpoint of format 3.
 
 released_version9_test.py --make ARCHIVE creates such an archive with the current programs.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Opens topics that release 0.4.0 has torn, and follows the remedies that `doctor` prints.
 
 torn_topics_test.py --make ARCHIVE tears the topics, with the walrusd of that release.
@@ -16,7 +16,7 @@ import unittest
 from contextlib import ExitStack, closing
 from pathlib import Path
 
-from confluent_kafka import KafkaError, Producer, TopicPartition  # type: ignore
+from confluent_kafka import KafkaError, Producer, TopicPartition
 
 from lib.committed import consumer_of
 from lib.kafka_wire import Wire, create_topics, request

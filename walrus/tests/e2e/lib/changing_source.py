@@ -7,8 +7,9 @@ from collections.abc import Callable
 from contextlib import closing
 from typing import Any
 
-from confluent_kafka import Producer  # type: ignore[import]
-from confluent_kafka.admin import AdminClient, NewPartitions, NewTopic  # type: ignore[import]
+from confluent_kafka import Producer
+from confluent_kafka.admin import AdminClient
+from confluent_kafka.cimpl import NewPartitions, NewTopic
 
 from lib.kafka_wire import Wire, error_code, only
 from lib.partition_requests import (EARLIEST, LATEST, alter_configs, delete_records,

@@ -1,8 +1,9 @@
 """Reads committed records and committed offsets with librdkafka."""
 
 import time
+from typing import cast
 
-from confluent_kafka import Consumer, KafkaError, KafkaException, TopicPartition  # type: ignore
+from confluent_kafka import Consumer, KafkaError, KafkaException, TopicPartition
 
 from lib.walrusd_process import PATIENCE_S
 
@@ -37,8 +38,9 @@ def read(bootstrap: str, topic: str,
     consumer = consumer_of(bootstrap, isolation=isolation)
     consumer.assign([TopicPartition(topic, 0, 0)])
     found = []
-    while not (message := consumer.poll(PATIENCE_S)).error():
-        found.append((message.offset(), message.key(), message.value()))
+    while (message := consumer.poll(PATIENCE_S)) is not None and not message.error():
+        found.append((cast(int, message.offset()), message.key(), message.value()))
     consumer.close()
-    assert message.error().code() == KafkaError._PARTITION_EOF, message.error()
+    error = None if message is None else message.error()
+    assert error and error.code() == KafkaError._PARTITION_EOF, error
     return found

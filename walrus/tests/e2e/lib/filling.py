@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 
-from confluent_kafka import Producer  # type: ignore[import]
+from confluent_kafka import Producer
 
 from lib.kafka_wire import Wire
 from lib.waiting import PATIENCE_S, while_progressing
