@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Installs the dependencies of Walrus through apt and pip, on Debian or Ubuntu.  Without options, it
 # installs everything that scripts/check.sh needs.  It is safe to run again: if nothing is missing,
-# it changes nothing and does not use the network.  GCC 16 and, for the tests, Python 3.15 must be on
-# PATH, unless apt has them.
+# it changes nothing and does not use the network.  GCC 16 and, for the tests, Python 3.15 must be
+# on PATH, unless apt has them.
 #   setup.sh [OPTION...]
 #     --minimal         only what walrusd and walrus-cli need, and kcat for the quickstart
 #     --without-checks  omit what only the tests need; the rest is enough for walrus-harness
@@ -14,7 +14,7 @@
 #     --with-helm       add Helm and a Kubernetes API server for the chart (needs micromamba)
 #     --with-nats       build a current NATS server for scenarios/known (needs Go 1.27)
 #     --with-packaging  add the tools of scripts/package.sh
-#     --list            print the apt packages, except Java, Maven and Python 3.15, and install nothing
+#     --list            print the apt packages, except Java, Maven and Python, and install nothing
 # For other distributions, see walrus/docs/operations/install.md.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
@@ -360,13 +360,13 @@ fetch_helm() {
 
 install_packages
 if ! has_version 16 "${CXX:-c++}"; then
-    die "Walrus needs GCC 16, but '${CXX:-c++}' is older. Put a newer one on PATH, or set CC and CXX.
-See 'Toolchain' in walrus/docs/operations/install.md."
+    die "Walrus needs GCC 16, but '${CXX:-c++}' is older. Put a newer one on PATH, or set CC and
+CXX. See 'Toolchain' in walrus/docs/operations/install.md."
 fi
 install_cmake || die "cannot install CMake 4.4: is PyPI reachable? You can also put it on PATH."
 if $with_checks && ! install_python_packages; then
-    die "cannot install scripts/requirements.txt: the tests need python$(<.python-version) on PATH, and
-access to PyPI. See 'Toolchain' in walrus/docs/operations/install.md."
+    die "cannot install scripts/requirements.txt: the tests need python$(<.python-version) on PATH,
+and access to PyPI. See 'Toolchain' in walrus/docs/operations/install.md."
 fi
 if $with_clients && ! has_version 26 node; then
     die "--with-clients needs Node.js 26 or newer on PATH."

@@ -48,7 +48,6 @@ set(programs
   groups_test
   growth_test
   host_token_test
-  kafka_python_test
   kcat_test
   keeping_test
   leader_hints_test
@@ -128,6 +127,7 @@ foreach(path IN LISTS programs)
 endforeach()
 
 # Debian's clients are older than those of build/venv, and so use older versions of the APIs.
+# kafka_python_test is written for kafka-python 2.
 foreach(name IN ITEMS kafka_python_test transactions_test)
   add_test(NAME e2e.${name}_old_clients
            COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py)

@@ -113,7 +113,7 @@ class Backup:
     def offsets(self, servers: list[Walrusd], group: str) -> dict:
         admin = KafkaAdminClient(bootstrap_servers=servers[0].kafka)
         try:
-            return admin.list_consumer_group_offsets(group)
+            return admin.list_group_offsets(group)[group]
         finally:
             admin.close()
 

@@ -252,6 +252,6 @@ class KafkaPythonTest(unittest.TestCase):
 
 if __name__ == "__main__":
     if kafka is None:
-        print("SKIPPED: there is no kafka-python; scripts/setup.sh installs it")
+        print("SKIPPED: there is no kafka-python; scripts/setup.sh installs it for /usr/bin/python3")
         sys.exit(SKIPPED)
     unittest.main(verbosity=2)

@@ -50,7 +50,7 @@ class Placement(RackCase):
         admin = KafkaAdminClient(bootstrap_servers=self.nodes[1].kafka)
         self.addCleanup(admin.close)
         brokers = admin.describe_cluster()["brokers"]
-        self.assertEqual({each["node_id"]: each["rack"] for each in brokers}, self.racks)
+        self.assertEqual({each["broker_id"]: each["rack"] for each in brokers}, self.racks)
         until("five brokers vote", lambda: len(self.page("cluster")["metadata"]["voters"]) == 5)
         until("doctor is content", lambda: "any one of the 3 racks" in self.cli("doctor"))
         self.assertIn("losing rack b would", self.cli("cluster", "may-stop", "1"))
