@@ -31,6 +31,13 @@ def sync_path(path: Path) -> None:
     os.close(descriptor)
 
 
+def write_synced_byte(descriptor: int, offset: int) -> None:
+    """Writes with RWF_DSYNC, which the module os lacks in the portable builds of Python."""
+    rwf_dsync, byte = 2, ctypes.c_char(b"1")
+    vector = (ctypes.c_size_t * 2)(ctypes.addressof(byte), 1)
+    assert ctypes.CDLL(None).pwritev2(descriptor, vector, 1, ctypes.c_long(offset), rwf_dsync) == 1
+
+
 class Storage:
     """Stores records in files named *.log.  Each start of the node uses new files."""
 
@@ -63,7 +70,7 @@ class Storage:
                 self.mapping[footer] = 1
                 self.mapping.flush(footer, BLOCK_BYTES)
             else:
-                os.pwritev(self.files[0], [b"1"], footer, os.RWF_DSYNC)
+                write_synced_byte(self.files[0], footer)
         elif method in ("rename", "link", "symlink"):
             staged = self.directory / f"{self.prefix}-record-{self.count}.new"
             staged.write_bytes(block)
