@@ -64,7 +64,8 @@ PARTS = (
     single("compare/everyday", 12, "--row [!a]*"),
     single("compare/everyday", 7, "--row *beside*", "isolation"),
     single("compare/engine-long", 6),
-    single("compare/usual-three-brokers", 8),
+    single("compare/usual-three-brokers", 35, "--profile"),
+    single("compare/usual-six-brokers", 20),
     # At this rate, the WAL rewrite has a cycle of 28 s.  The first two files are rewritten
     # together, which must not fall into the window.  Disk traffic needs no warm JVM.
     single("compare/usual-one-broker", 6, "--row latency*Java* --repetitions 1 "
