@@ -70,8 +70,13 @@ if(PROJECT_IS_TOP_LEVEL AND WALRUS_CCACHE AND NOT DEFINED CMAKE_CXX_COMPILER_LAU
   # The compiler allocates much memory in small pieces, so huge pages and larger caches speed it up.
   set(tunables hugetlb=1 top_pad=67108864 tcache_count=1000)
   list(JOIN tunables :glibc.malloc. tunables)
+  # ccache does not recognise GCC behind a script, and then shares no precompiled headers.
+  set(compiler_type auto)
+  if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+    set(compiler_type gcc)
+  endif()
   set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=true
                                   CCACHE_DEPEND=true GLIBC_TUNABLES=glibc.malloc.${tunables}
                                   CCACHE_SLOPPINESS=pch_defines,time_macros
-                                  ${WALRUS_CCACHE})
+                                  CCACHE_COMPILERTYPE=${compiler_type} ${WALRUS_CCACHE})
 endif()
