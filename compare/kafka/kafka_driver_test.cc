@@ -356,6 +356,14 @@ TEST(KafkaDriver, WithoutItsPartsItIsNotOnThisMachineAndSaysWhatToDo) {
     EXPECT_EQ(make_kafka_driver({})->describe().level, harness::Level::kServer);
 }
 
+TEST(KafkaDriver, TheDescriptionNamesChangedBrokerSettingsAndClaimsNoDefaults) {
+    auto options = *parse_kafka_options(Brand::kKafka, {}, {{"broker.num.io.threads", "2"}});
+    options.warmed_up = "stable";
+    const std::string text = in_short(Brand::kKafka, Durability::kProcess, options, {});
+    EXPECT_TRUE(text.contains("changed broker settings: num.io.threads;")) << text;
+    EXPECT_FALSE(text.contains("default thread counts")) << text;
+}
+
 TEST(KafkaDriver, TheVersionIsInTheNameOfTheJar) {
     const harness::ScratchDirectory directory;
     std::ofstream(directory.path() + "/kafka-clients-9.9.9.jar") << "x";

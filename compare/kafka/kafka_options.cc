@@ -7,6 +7,7 @@
 #include <array>
 #include <charconv>
 #include <filesystem>
+#include <ranges>
 #include <string_view>
 
 #include "compare/kafka/java/java_config.h"
@@ -446,8 +447,13 @@ std::string in_short(Brand brand, Durability durability, const KafkaOptions& opt
     }
     if (options.warmed_up.empty()) return text;
     if (brand == Brand::kKafka) {
-        text += fmt::format("; default thread counts, heap {}, OS default socket buffers",
-                            options.heap);
+        // The values are left out, because they can be passwords.
+        const auto changed = std::views::keys(options.broker_overrides);
+        text += changed.empty()
+                    ? fmt::format("; default thread counts, heap {}, OS default socket buffers",
+                                  options.heap)
+                    : fmt::format("; heap {}; changed broker settings: {}", options.heap,
+                                  fmt::join(changed, ", "));
     }
     return text + "; warm-up: " + options.warmed_up;
 }
