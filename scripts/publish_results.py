@@ -64,8 +64,7 @@ PARTS = (
     single("compare/everyday", 12, "--row [!a]*"),
     single("compare/everyday", 7, "--row *beside*", "isolation"),
     single("compare/engine-long", 6),
-    single("compare/usual-three-brokers", 35, "--profile"),
-    single("compare/usual-six-brokers", 20),
+    Part("usual-three-brokers", 38, (benchmark("compare/usual-three-brokers", "--profile"),)),
     # At this rate, the WAL rewrite has a cycle of 28 s.  The first two files are rewritten
     # together, which must not fall into the window.  Disk traffic needs no warm JVM.
     single("compare/usual-one-broker", 6, "--row latency*Java* --repetitions 1 "

@@ -12,7 +12,7 @@ from typing import Any
 
 Rows = Iterator[list[str]]
 TABLE = re.compile(r"(<!-- table: ([\w-]+) -->\n).*?(<!-- end of table -->)", re.DOTALL)
-TEXT_COLUMNS = ("Measurement", "Workload", "Durability class")
+TEXT_COLUMNS = ("Measurement", "Workload", "Durability class", "System")
 
 
 @dataclass
@@ -89,6 +89,20 @@ def usual_costs(bundle: Path) -> Rows:
         yield [capitalized(name), *(
             f"{row['walrusd'][figure]:.2f}, {row['kafka'][figure]:.2f}"
             for figure in ("broker_cpu_s_per_gb", "broker_write_factor", "broker_read_factor"))]
+
+
+def three_brokers(bundle: Path) -> Rows:
+    yield ["System", "Ack quorum", "Maximum, MB/s", "Ratio [range]", "CPU s/GB at the maximum",
+           "CPU s/GB at 500 records/s", "End-to-end p99 at 500 records/s"]
+    maximum, fixed = read_rows(bundle).values()
+    for system, title in (("walrusd", "Walrus"), ("walrusd-majority", "Walrus, default quorum"),
+                          ("kafka-tuned", "Kafka, tuned"), ("kafka", "Kafka, defaults")):
+        fast, slow = maximum[system], fixed[system]
+        ratio = "1 (baseline)" if fast.facts["is_baseline"] else compared(
+            fast, maximum[fast.facts["baseline"]], "bytes_per_s", 1e-6)[2]
+        yield [title, f"{fast['ack_quorum']:.0f} of 3", number(fast["bytes_per_s"] / 1e6), ratio,
+               *(number(line["broker_cpu_s_per_gb"]) for line in (fast, slow)),
+               f"{number(slow['read_p99_ns'] / 1e6)} ms"]
 
 
 def disk_traffic(bundle: Path) -> Rows:
@@ -177,6 +191,7 @@ TABLES: dict[str, tuple[str, Callable[[Path], Rows]]] = {
     "usual": ("usual-one-broker", usual),
     "usual-java": ("usual-one-broker", usual_java),
     "usual-costs": ("usual-one-broker", usual_costs),
+    "three-brokers": ("usual-three-brokers", three_brokers),
     "disk-traffic": ("disk-traffic", disk_traffic),
     "engine": ("engine-long", engine),
     "everyday": ("everyday", everyday),
