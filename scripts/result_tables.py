@@ -5,6 +5,7 @@ A page holds each table between the lines `<!-- table: NAME -->` and `<!-- end o
 
 import json
 import re
+from collections import Counter
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -13,6 +14,7 @@ from typing import Any
 Rows = Iterator[list[str]]
 TABLE = re.compile(r"(<!-- table: ([\w-]+) -->\n).*?(<!-- end of table -->)", re.DOTALL)
 TEXT_COLUMNS = ("Measurement", "Workload", "Durability class", "System")
+TLS_CODE = re.compile(r"sun\.security\.ssl|com\.sun\.crypto|libssl|libcrypto|SSL_")
 
 
 @dataclass
@@ -105,6 +107,24 @@ def three_brokers(bundle: Path) -> Rows:
                f"{number(slow['read_p99_ns'] / 1e6)} ms"]
 
 
+def three_brokers_profile(bundle: Path) -> Rows:
+    """Divides the brokers' CPU time in the first row's profiles into three parts."""
+    parts = ("Kernel", "TLS", "Rest")
+    yield ["System", *(f"{part}, µs per record" for part in parts)]
+    profiles = json.loads((bundle / "profile/profile.json").read_text())["profiles"]
+    for system, title in (("walrusd", "Walrus"), ("kafka-tuned", "Kafka, tuned")):
+        profile = next(each for each in profiles if each["system"] == system)
+        samples: Counter[str] = Counter()
+        for line in (bundle / profile["stacks"]).read_text().splitlines():
+            stack, _, count = line.rpartition(" ")
+            if stack.partition(";")[0].endswith("(broker)"):
+                in_kernel = stack.endswith(("[kernel]", "_[k]"))
+                part = "Kernel" if in_kernel else "TLS" if TLS_CODE.search(stack) else "Rest"
+                samples[part] += int(count)
+        us_per_sample = profile["period_ns"] / 1e3 / profile["work"]
+        yield [title, *(number(samples[part] * us_per_sample) for part in parts)]
+
+
 def disk_traffic(bundle: Path) -> Rows:
     yield ["Measurement", "Walrus", "Kafka"]
     (row,) = read_rows(bundle).values()
@@ -192,6 +212,7 @@ TABLES: dict[str, tuple[str, Callable[[Path], Rows]]] = {
     "usual-java": ("usual-one-broker", usual_java),
     "usual-costs": ("usual-one-broker", usual_costs),
     "three-brokers": ("usual-three-brokers", three_brokers),
+    "three-brokers-profile": ("usual-three-brokers", three_brokers_profile),
     "disk-traffic": ("disk-traffic", disk_traffic),
     "engine": ("engine-long", engine),
     "everyday": ("everyday", everyday),
