@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <string_view>
 
 #include "walrus/protocol/kafka/group_admin_messages.h"
 #include "walrus/protocol/kafka/group_messages.h"
@@ -32,39 +33,7 @@ Result<Response> ask_if_offered(const Result<KafkaLink*>& link, const Request& r
     return (*link)->ask<Response>(request, version);
 }
 
-Status add_share_groups_of(KafkaNodes& nodes, std::int32_t broker, std::vector<std::string>& all) {
-    constexpr std::int16_t kTypesFilterVersion = 5;
-    constexpr std::string_view kWhat = "cannot list the share groups";
-    const auto response = ask_if_offered<ListGroupsResponse>(
-        nodes.node(broker), ListGroupsRequest{.types_filter = {std::string(kShareProtocolType)}},
-        kTypesFilterVersion, kWhat);
-    if (!response) return response.error();
-    if (response->error != ErrorCode::kNone) return kafka_error(response->error, kWhat);
-    for (const ListedGroup& group : response->groups)
-        if (group.protocol_type == kShareProtocolType) all.push_back(group.group_id);
-    return {};
-}
-
 }  // namespace
-
-Result<std::vector<std::string>> list_share_groups(KafkaNodes& nodes) {
-    return with_retries(nodes, [&]() -> Result<std::vector<std::string>> {
-        std::vector<std::string> all;
-        for (const MetadataBroker& broker : nodes.metadata().brokers)
-            WALRUS_RETURN_IF_ERROR(add_share_groups_of(nodes, broker.node_id, all));
-        return all;
-    });
-}
-
-Result<std::int32_t> find_coordinator_id(KafkaNodes& nodes, const std::string& group) {
-    return with_retries(nodes, [&]() -> Result<std::int32_t> {
-        const auto found =
-            nodes.ask_controller<FindCoordinatorResponse>(FindCoordinatorRequest{.key = group}, 1);
-        if (!found) return found.error();
-        WALRUS_RETURN_IF_ERROR(status_of_part(*found, "cannot find the group coordinator"));
-        return found->node_id;
-    });
-}
 
 Result<DescribedShareGroup> describe_share_group(KafkaNodes& nodes, const std::string& group) {
     const std::string what = "cannot describe group " + group;

@@ -5,7 +5,6 @@
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -16,8 +15,6 @@
 
 namespace walrus::client {
 
-// The protocol type with which ListGroups reports a share group.
-inline constexpr std::string_view kShareProtocolType = "share";
 // The resource type of group configs, and the config source of a value that was set on a group.
 inline constexpr std::int8_t kGroupConfigResource = 32;
 inline constexpr std::int8_t kDynamicGroupConfig = 8;
@@ -40,12 +37,6 @@ struct ShareOffset {
     std::int64_t start_offset = 0;  // The group has finished every record before this offset.
     std::int64_t lag = -1;          // The number of unfinished records, or -1 if it is unknown.
 };
-
-// Returns the ids of the share groups of all brokers, in no particular order.
-Result<std::vector<std::string>> list_share_groups(KafkaNodes& nodes);
-
-// Returns the id of the broker that coordinates `group`.
-Result<std::int32_t> find_coordinator_id(KafkaNodes& nodes, const std::string& group);
 
 // Returns the state and the members of a share group.  kNotFound: no share group has this id.
 // kUnsupported: the cluster has no share groups, or they are not enabled.

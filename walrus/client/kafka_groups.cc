@@ -1,12 +1,14 @@
 #include "walrus/client/kafka_groups.h"
 
 #include <fmt/format.h>
+#include <poll.h>
 
 #include <algorithm>
 #include <map>
 #include <set>
 #include <tuple>
 
+#include "walrus/client/group_listing.h"
 #include "walrus/client/internal_topics.h"
 #include "walrus/client/kafka_admin_parts.h"
 #include "walrus/client/kafka_link.h"
@@ -133,6 +135,21 @@ Result<bool> broker_offers(const KafkaOptions& options, protocol::kafka::ApiKey 
 
 }  // namespace
 
+template <class Request>
+auto KafkaGroups::retry_admin_request(const Request& request) const -> decltype(request()) {
+    constexpr std::uint32_t kPauseMs = 100;
+    const std::uint64_t deadline_ns = TcpStream::deadline_ns(admin_.parts_->options.timeout_ms);
+    while (true) {
+        auto result = request();
+        // rd_error() reports a coordinator that loads or is not available as kTimeout.
+        if (result ||
+            (result.error().code != Errc::kNotLeader && result.error().code != Errc::kTimeout) ||
+            TcpStream::deadline_ns(kPauseMs) >= deadline_ns)
+            return result;
+        ::poll(nullptr, 0, kPauseMs);
+    }
+}
+
 Result<KafkaNodes*> KafkaGroups::nodes() {
     if (nodes_ != nullptr) return nodes_.get();
     auto opened = KafkaNodes::open(admin_.parts_->options, KafkaNodes::Scope::kBrokers);
@@ -168,7 +185,7 @@ Result<GroupType> KafkaGroups::type_of(const std::string& name) {
     return group.error();
 }
 
-Result<std::vector<GroupListing>> KafkaGroups::list() {
+Status KafkaGroups::check_offsets_topic_is_online() {
     // No broker lists the groups of an offline partition, and none reports an error for them.
     // Asking for the topic by its name would log a denial for a user without an ACL for it.
     const auto cluster = admin_.cluster();
@@ -178,7 +195,10 @@ Result<std::vector<GroupListing>> KafkaGroups::list() {
     if (offsets != cluster->topics.end())
         for (const PartitionInfo& partition : offsets->partitions)
             if (partition.leader < 0) return offline_coordinator(partition.id);
+    return {};
+}
 
+Result<std::vector<GroupListing>> KafkaGroups::list_with_librdkafka() {
     // librdkafka sends this request to every broker.
     const auto& parts = *admin_.parts_;
     const auto request = parts.request(RD_KAFKA_ADMIN_OP_LISTCONSUMERGROUPS);
@@ -191,19 +211,30 @@ Result<std::vector<GroupListing>> KafkaGroups::list() {
     const auto** errors = rd_kafka_ListConsumerGroups_result_errors(result, &count);
     if (count > 0) return of(errors[0], "cannot list the consumer groups");
     const auto** groups = rd_kafka_ListConsumerGroups_result_valid(result, &count);
-    std::vector<GroupListing> listed;
+    std::set<std::string> names;  // Two brokers can list a group while it moves.
     for (std::size_t i = 0; i < count; ++i)
-        listed.push_back({.name = rd_kafka_ConsumerGroupListing_group_id(groups[i])});
+        names.insert(rd_kafka_ConsumerGroupListing_group_id(groups[i]));
+    std::vector<GroupListing> listed;
+    listed.reserve(names.size());
+    for (const std::string& name : names) listed.push_back({.name = name});
+    return listed;
+}
 
-    // librdkafka leaves out every group whose protocol type is not that of consumers.
-    const auto brokers = share_nodes();
-    if (!brokers) return brokers.error();
-    if (*brokers != nullptr) {
-        const auto names = list_share_groups(**brokers);
-        if (!names) return names.error();
-        for (const std::string& name : *names) listed.push_back({name, GroupType::kShare});
+Result<std::vector<GroupListing>> KafkaGroups::list() {
+    WALRUS_RETURN_IF_ERROR(retry_admin_request([&] { return check_offsets_topic_is_online(); }));
+    const auto cluster = share_nodes();
+    if (!cluster) return cluster.error();
+    if (*cluster == nullptr) return retry_admin_request([&] { return list_with_librdkafka(); });
+    const auto groups = with_retries(**cluster, [&] { return list_groups(**cluster); });
+    if (!groups) return groups.error();
+    // As librdkafka does, this leaves out the groups of other protocols, such as Kafka Connect's.
+    std::vector<GroupListing> listed;
+    for (const auto& [name, group] : *groups) {
+        if (group.protocol_type == kShareProtocolType)
+            listed.push_back({name, GroupType::kShare});
+        else if (group.protocol_type.empty() || group.protocol_type == "consumer")
+            listed.push_back({name, GroupType::kConsumer});
     }
-    std::ranges::sort(listed, {}, &GroupListing::name);
     return listed;
 }
 
@@ -265,9 +296,9 @@ Result<std::vector<GroupPosition>> KafkaGroups::committed(const std::string& nam
 }
 
 Result<GroupDescription> KafkaGroups::read_consumer_group(const std::string& name) {
-    auto group = describe_members(name);
+    auto group = retry_admin_request([&] { return describe_members(name); });
     if (!group) return group;
-    auto positions = committed(name);
+    auto positions = retry_admin_request([&] { return committed(name); });
     if (!positions) return std::move(positions).error();
     group->positions = std::move(*positions);
     return group;
@@ -279,7 +310,8 @@ Result<GroupDescription> KafkaGroups::read_share_group(const std::string& name) 
     KafkaNodes& cluster = **opened;
     const auto described = describe_share_group(cluster, name);
     if (!described) return described.error();
-    const auto coordinator = find_coordinator_id(cluster, name);
+    const auto coordinator =
+        with_retries(cluster, [&] { return cluster.find_coordinator(name, false); });
     if (!coordinator) return coordinator.error();
     const auto offsets = with_retries(cluster, [&]() -> Result<std::vector<ShareOffset>> {
         const auto link = cluster.coordinator(name);
@@ -359,18 +391,21 @@ Status KafkaGroups::remove(const std::string& name) {
     if (!offered) return offered.error();
     if (!*offered)
         return Error{Errc::kUnsupported, what + ": the broker does not support DeleteGroups"};
-    const auto request = parts.request(RD_KAFKA_ADMIN_OP_DELETEGROUPS);
-    const RdDeleteGroup asked(rd_kafka_DeleteGroup_new(name.c_str()));
-    rd_kafka_DeleteGroup_t* groups[] = {asked.get()};
-    rd_kafka_DeleteGroups(parts.handle.get(), groups, 1, request.get(), parts.queue.get());
-    const auto event = parts.answer(what);
-    if (!event) return event.error();
-    std::size_t count = 0;
-    const auto* result = rd_kafka_event_DeleteGroups_result(event->get());
-    const auto** results = rd_kafka_DeleteGroups_result_groups(result, &count);
-    if (count != 1) return Error{Errc::kIo, what + ": the broker's response contains no result"};
-    if (const auto* error = rd_kafka_group_result_error(results[0])) return of(error, what);
-    return {};
+    return retry_admin_request([&]() -> Status {
+        const auto request = parts.request(RD_KAFKA_ADMIN_OP_DELETEGROUPS);
+        const RdDeleteGroup asked(rd_kafka_DeleteGroup_new(name.c_str()));
+        rd_kafka_DeleteGroup_t* groups[] = {asked.get()};
+        rd_kafka_DeleteGroups(parts.handle.get(), groups, 1, request.get(), parts.queue.get());
+        const auto event = parts.answer(what);
+        if (!event) return event.error();
+        std::size_t count = 0;
+        const auto* result = rd_kafka_event_DeleteGroups_result(event->get());
+        const auto** results = rd_kafka_DeleteGroups_result_groups(result, &count);
+        if (count != 1)
+            return Error{Errc::kIo, what + ": the broker's response contains no result"};
+        if (const auto* error = rd_kafka_group_result_error(results[0])) return of(error, what);
+        return {};
+    });
 }
 
 Status KafkaGroups::remove_offsets(const std::string& name, const std::string& topic) {
@@ -379,7 +414,7 @@ Status KafkaGroups::remove_offsets(const std::string& name, const std::string& t
     const auto opened = nodes();
     if (!opened) return opened.error();
     if (*type == GroupType::kShare) return delete_share_offsets(**opened, name, topic);
-    const auto positions = committed(name);
+    const auto positions = retry_admin_request([&] { return committed(name); });
     if (!positions) return positions.error();
     std::vector<std::pair<std::string, std::int32_t>> partitions;
     for (const GroupPosition& at : *positions)
@@ -424,7 +459,8 @@ Status KafkaGroups::change_config(const std::string& name, const GroupConfigChan
 
 Status KafkaGroups::reset(const std::string& name, GroupType type, const std::string& topic,
                           const std::vector<std::pair<std::int32_t, std::int64_t>>& offsets) {
-    if (type == GroupType::kConsumer) return commit(name, topic, offsets);
+    if (type == GroupType::kConsumer)
+        return retry_admin_request([&] { return commit(name, topic, offsets); });
     const auto opened = nodes();
     if (!opened) return opened.error();
     std::vector<ShareOffset> starts;

@@ -61,7 +61,8 @@ public:
     using Warn = std::function<void(std::string_view)>;
     KafkaGroups(KafkaAdmin& admin, Warn warn) : admin_(admin), warn_(std::move(warn)) {}
 
-    // Returns the groups of both types, sorted by name.
+    // Returns the groups of both types, sorted by name.  Fails if a broker cannot be reached or is
+    // still loading its groups when the timeout ends.
     Result<std::vector<GroupListing>> list();
     // Returns kShare if a share group has this id, and otherwise kConsumer.
     Result<GroupType> type_of(const std::string& name);
@@ -89,6 +90,13 @@ private:
     Result<KafkaNodes*> nodes();
     // Does the same, but returns null if the cluster has no share groups or cannot be asked.
     Result<KafkaNodes*> share_nodes();
+    // Fails if Metadata shows that a partition of Kafka's offsets topic has no leader.
+    Status check_offsets_topic_is_online();
+    // Lists the consumer groups for which share_nodes() has no connections.  It does not retry.
+    Result<std::vector<GroupListing>> list_with_librdkafka();
+    // Calls `request` again while its coordinator moves or loads, which librdkafka does not do.
+    template <class Request>
+    auto retry_admin_request(const Request& request) const -> decltype(request());
     // Returns a share group with its members and start offsets.
     Result<GroupDescription> read_share_group(const std::string& name);
     Status commit(const std::string& name, const std::string& topic,

@@ -18,6 +18,10 @@ constexpr std::int16_t kOldestMetadataVersion = 5;
 constexpr std::int16_t kLightMetadataVersion = 4;
 constexpr std::int16_t kMetadataWithIdsVersion = 10;
 constexpr std::int16_t kFindCoordinatorVersion = 1;
+constexpr std::int16_t kFindCoordinatorsVersion = 4;
+constexpr std::size_t kKeysPerCoordinatorLookup = 1'000;
+// A load generator has many light clients, and can use a million keys.
+constexpr std::size_t kMaxLightCoordinators = 4'096;
 constexpr std::int32_t kOfBootstrap = -1;
 constexpr int kPauseMs = 100;
 constexpr int kMaxLightPauseMs = 50;
@@ -108,7 +112,7 @@ void KafkaNodes::close_busy_links() {
 void KafkaNodes::forget_routes(bool with_brokers) {
     close_busy_links();
     leaders_.clear();
-    coordinator_.reset();
+    coordinators_.clear();
     if (with_brokers) metadata_.brokers.clear();
 }
 
@@ -125,6 +129,7 @@ Result<KafkaLink*> KafkaNodes::find_controller() {
 }
 
 Status KafkaNodes::refresh() {
+    coordinators_.clear();
     const auto link = follows_controller_ ? find_controller() : any();
     if (!link) return link.error();
     const auto offered = (*link)->max_version(ApiKey::kMetadata);
@@ -211,25 +216,51 @@ Result<KafkaLink*> KafkaNodes::controller() {
     return link || follows_controller_ ? std::move(link) : any();
 }
 
-Result<std::int32_t> KafkaNodes::find_coordinator(std::string_view key, bool is_transaction) {
-    if (is_light() && coordinator_) return *coordinator_;
-    const auto link = [this]() -> Result<KafkaLink*> {
-        if (!is_light()) return any();
-        const auto ids = brokers();
-        return ids ? node((*ids)[coordinator_lookups_++ % ids->size()]) : ids.error();
-    }();
+Result<KafkaLink*> KafkaNodes::link_for_coordinator_lookup() {
+    if (!is_light()) return any();
+    const auto ids = brokers();
+    return ids ? node((*ids)[coordinator_lookups_++ % ids->size()]) : ids.error();
+}
+
+Status KafkaNodes::look_up_coordinators(std::span<const std::string> keys, bool is_transaction) {
+    if (is_light() && coordinators_.size() > kMaxLightCoordinators) coordinators_.clear();
+    while (!keys.empty()) {
+        FindCoordinatorRequest request{.key_type = is_transaction};
+        for (; !keys.empty() && request.keys.size() < kKeysPerCoordinatorLookup;
+             keys = keys.subspan(1))
+            if (!knows_coordinator(keys.front(), is_transaction))
+                request.keys.push_back(keys.front());
+        if (request.keys.empty()) break;
+        const auto link = link_for_coordinator_lookup();
+        const auto offered = link ? (*link)->max_version(ApiKey::kFindCoordinator) : link.error();
+        if (!offered) return connection_error(offered.error());
+        if (*offered < kFindCoordinatorsVersion) break;
+        auto response = (*link)->ask<FindCoordinatorResponse>(request, kFindCoordinatorsVersion);
+        if (!response) return connection_error(response.error());
+        for (Coordinator& found : response->coordinators)
+            if (found.error == ErrorCode::kNone)
+                coordinators_[{is_transaction, std::move(found.key)}] = found.node_id;
+    }
+    return {};
+}
+
+Result<std::int32_t> KafkaNodes::find_coordinator(const std::string& key, bool is_transaction) {
+    if (const auto known = coordinators_.find({is_transaction, key}); known != coordinators_.end())
+        return known->second;
+    const auto link = link_for_coordinator_lookup();
     if (!link) return link.error();
     const auto found = (*link)->ask<FindCoordinatorResponse>(
-        FindCoordinatorRequest{std::string(key), is_transaction}, kFindCoordinatorVersion);
+        FindCoordinatorRequest{key, is_transaction}, kFindCoordinatorVersion);
     if (!found) return connection_error(found.error());
-    if (found->error == ErrorCode::kNone) return coordinator_.emplace(found->node_id);
+    if (found->error == ErrorCode::kNone)
+        return coordinators_[{is_transaction, key}] = found->node_id;
     return kafka_error(found->error,
                        is_transaction ? "cannot find the transaction coordinator"
                                       : "cannot find the group coordinator",
                        found->error_message.value_or(""));
 }
 
-Result<KafkaLink*> KafkaNodes::coordinator(std::string_view group) {
+Result<KafkaLink*> KafkaNodes::coordinator(const std::string& group) {
     const auto id = find_coordinator(group, false);
     return id ? node(*id) : id.error();
 }

@@ -5,9 +5,8 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <optional>
+#include <span>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -39,7 +38,8 @@ public:
     void negotiate_versions() { negotiates_ = true; }
 
     using Metadata = protocol::kafka::MetadataResponse;
-    // Asks anew for brokers, topics and leaders.  Nothing is created by it.
+    // Asks anew for brokers, topics and leaders.  Nothing is created by it.  It also forgets the
+    // coordinators, even if it fails.
     Status refresh();
     // Makes every later refresh() read the topics from the controller of a Walrus cluster, because
     // another broker may not know all of them yet.  Without a controller, it fails with kNotLeader.
@@ -72,19 +72,24 @@ public:
         if (!link) return link.error();
         return (*link)->ask<Response>(request, version);
     }
-    // Returns a connection to the coordinator of `group`.  In Walrus, one broker coordinates all
-    // groups and transactions.  In Kafka, each group has its own coordinator.
-    static constexpr std::string_view kAnyGroup = "any";
-    Result<KafkaLink*> coordinator(std::string_view group = kAnyGroup);
-    // Returns the coordinator of a group or a transactional id.  A light client returns that of its
-    // last lookup until it forgets its routes, because a Walrus broker coordinates all keys.
-    Result<std::int32_t> find_coordinator(std::string_view key, bool is_transaction);
+    // Returns a connection to the coordinator of `group`.
+    Result<KafkaLink*> coordinator(const std::string& group);
+    // Returns the coordinator of a group or a transactional id.  The result is cached until
+    // refresh() or forget_routes(), one of which persist() calls after NOT_COORDINATOR.
+    Result<std::int32_t> find_coordinator(const std::string& key, bool is_transaction);
+    // Caches the coordinators of many keys with few requests.  It fails only if a connection does.
+    // The error of a single key, and a broker before Kafka 3.0, leave the lookup to
+    // find_coordinator().
+    Status look_up_coordinators(std::span<const std::string> keys, bool is_transaction);
+    bool knows_coordinator(const std::string& key, bool is_transaction) const {
+        return coordinators_.contains({is_transaction, key});
+    }
 
     void close_link(std::int32_t id) { links_.erase(id); }
     // Closes the connections that are lost or still wait for a response.
     void close_busy_links();
     // Closes the busy connections of a light client, and makes it look up the leaders and the
-    // coordinator again.  With `with_brokers`, it also looks up the brokers.
+    // coordinators again.  With `with_brokers`, it also looks up the brokers.
     void forget_routes(bool with_brokers);
 
     // Does `work` again, with fresh metadata, while it ends in an error that passes by itself
@@ -107,6 +112,8 @@ private:
     Status try_servers(const std::function<Status(KafkaLink&)>& use);
     // Returns a connection to any broker.
     Result<KafkaLink*> any();
+    // Returns a connection for FindCoordinator.  A light client uses another broker each time.
+    Result<KafkaLink*> link_for_coordinator_lookup();
     // Looks up the brokers for a light client, and the leaders if `with_leaders` is set.
     Status look_up(bool with_leaders);
     void note_leaders(const Metadata& metadata);
@@ -122,7 +129,8 @@ private:
     std::size_t lookups_ = 0;
     std::size_t coordinator_lookups_ = 0;
     std::map<std::string, std::vector<std::int32_t>> leaders_;  // By topic and partition.
-    std::optional<std::int32_t> coordinator_;
+    // By whether the key is a transactional id, and by the key.
+    std::map<std::pair<bool, std::string>, std::int32_t> coordinators_;
     std::map<std::int32_t, KafkaLink> links_;  // By node; -1: of the bootstrap.
 };
 

@@ -19,7 +19,7 @@ Error never_still() {
 
 // What changes with each commit; empty where the server has no transactions.
 Result<std::string> commit_stamp(KafkaNodes& nodes, const char* wish) {
-    const auto link = nodes.coordinator();
+    const auto link = nodes.controller();
     if (!link) return link.error();
     const auto offered = (*link)->ask<ApiVersionsResponse>(ApiVersionsRequest{}, 0);
     if (!offered) return offered.error();

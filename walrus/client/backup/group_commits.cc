@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <memory>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -18,10 +20,8 @@ namespace {
 constexpr std::int16_t kOffsetCommitVersion = 6;
 // A broker executes one commit of a connection at a time, but those of several connections share a
 // synced write.  A new connection pays off only after many commits.
-constexpr std::size_t kMaxCommitLinks = 64;
+constexpr std::size_t kCommitsPerRound = 64;
 constexpr std::size_t kGroupsPerCommitLink = 50;
-
-using CommitLinks = std::vector<std::unique_ptr<KafkaLink>>;
 
 // The commit has no leader epochs, because those of the old cluster mean nothing in the new one.
 Status send_commit(KafkaLink& coordinator, const Group& group) {
@@ -63,33 +63,69 @@ Status commit_one_group(KafkaNodes& nodes, const Group& group) {
     return receive_commit(**link, group);
 }
 
-// Returns further connections to the coordinator of the first group, as many as the broker accepts.
-CommitLinks open_commit_links(KafkaNodes& nodes, std::span<const Group> groups) {
-    const std::size_t wanted = std::min(kMaxCommitLinks, groups.size() / kGroupsPerCommitLink);
-    CommitLinks links;
-    if (wanted < 2) return links;
-    const auto coordinator = nodes.find_coordinator(groups.front().name, false);
-    while (coordinator && links.size() < wanted) {
-        auto link = nodes.connect(*coordinator);
-        if (!link) break;
-        links.push_back(std::make_unique<KafkaLink>(*std::move(link)));
+// Further connections to the coordinators, on which the commits of several groups run in parallel.
+class CommitLinks {
+public:
+    CommitLinks(KafkaNodes& nodes, std::size_t max_links_per_broker)
+        : nodes_(nodes), max_links_per_broker_(max_links_per_broker) {}
+
+    // Tries each commit once, and returns which have succeeded.  It skips a group whose coordinator
+    // is not cached or accepts no further connection.
+    std::vector<bool> commit(std::span<const Group> groups) {
+        std::vector<KafkaLink*> used(groups.size());
+        std::map<std::int32_t, std::size_t> commits_by_broker;
+        for (std::size_t i = 0; i < groups.size(); ++i) {
+            if (!nodes_.knows_coordinator(groups[i].name, false)) continue;
+            const std::int32_t broker = *nodes_.find_coordinator(groups[i].name, false);
+            KafkaLink* const link = link_to(broker, commits_by_broker[broker]++);
+            if (link != nullptr && send_commit(*link, groups[i])) used[i] = link;
+        }
+        std::vector<bool> is_committed(groups.size());
+        for (std::size_t i = 0; i < groups.size(); ++i)
+            is_committed[i] = used[i] != nullptr && receive_commit(*used[i], groups[i]);
+        for (auto& [broker, pool] : pools_)
+            pool.is_full |=
+                std::erase_if(pool.links, [](const auto& link) { return link->lost(); }) > 0;
+        return is_committed;
     }
-    return links;
-}
+
+private:
+    struct Pool {
+        std::vector<std::unique_ptr<KafkaLink>> links;
+        bool is_full = false;  // The broker has rejected or closed a connection.
+    };
+
+    // Returns the connection for a broker's commit with this number, and opens it if the limit
+    // allows.  Returns null if there is none.
+    KafkaLink* link_to(std::int32_t broker, std::size_t number) {
+        Pool& pool = pools_[broker];
+        if (number >= pool.links.size() && pool.links.size() < max_links_per_broker_ &&
+            !pool.is_full) {
+            auto link = nodes_.connect(broker);
+            pool.is_full = !link;
+            if (link) pool.links.push_back(std::make_unique<KafkaLink>(*std::move(link)));
+        }
+        return pool.links.empty() ? nullptr : pool.links[number % pool.links.size()].get();
+    }
+
+    KafkaNodes& nodes_;
+    const std::size_t max_links_per_broker_;
+    std::map<std::int32_t, Pool> pools_;
+};
 
 }  // namespace
 
 Status commit_offsets(KafkaNodes& nodes, std::span<const Group> groups, const OnCommit& on_commit) {
-    CommitLinks links = open_commit_links(nodes, groups);
+    const std::size_t wanted_links = groups.size() / kGroupsPerCommitLink;
+    CommitLinks links(nodes, wanted_links < 2 ? 0 : wanted_links);
     while (!groups.empty()) {
-        const auto round = groups.first(std::clamp<std::size_t>(links.size(), 1, groups.size()));
+        const auto round = groups.first(std::min(groups.size(), kCommitsPerRound));
         groups = groups.subspan(round.size());
-        std::vector<bool> is_committed(round.size());
-        const std::size_t sent = std::min(links.size(), round.size());
-        for (std::size_t i = 0; i < sent; ++i) is_committed[i] = !!send_commit(*links[i], round[i]);
-        for (std::size_t i = 0; i < sent; ++i)
-            is_committed[i] = is_committed[i] && receive_commit(*links[i], round[i]);
-        std::erase_if(links, [](const auto& link) { return link->lost(); });
+        std::vector<std::string> names;
+        for (const Group& group : round) names.push_back(group.name);
+        WALRUS_RETURN_IF_ERROR(
+            nodes.persist([&] { return nodes.look_up_coordinators(names, false); }));
+        const std::vector<bool> is_committed = links.commit(round);
         for (std::size_t i = 0; i < round.size(); ++i) {
             const auto retry = [&] { return commit_one_group(nodes, round[i]); };
             WALRUS_RETURN_IF_ERROR(

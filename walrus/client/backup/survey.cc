@@ -13,7 +13,6 @@
 #include "walrus/client/internal_topics.h"
 #include "walrus/protocol/base64.h"
 #include "walrus/protocol/kafka/config_messages.h"
-#include "walrus/protocol/kafka/group_admin_messages.h"
 #include "walrus/protocol/kafka/offset_messages.h"
 
 namespace walrus::client::backup {
@@ -23,8 +22,6 @@ using namespace protocol::kafka;
 namespace {
 
 constexpr std::int16_t kDescribeConfigsVersion = 1;
-constexpr std::int16_t kOldestListGroupsVersion = 2;
-constexpr std::int16_t kListGroupsWithStateVersion = 4;
 constexpr std::int16_t kOffsetFetchVersion = 5;
 constexpr std::int8_t kTopicResourceType = 2;
 constexpr std::int8_t kDynamicTopicConfig = 1;
@@ -191,101 +188,43 @@ Result<Group> start_offsets_of(KafkaLink& coordinator, const std::string& name) 
     return group;
 }
 
-// Adds the groups that one broker coordinates to `survey`.
-Status add_groups_of(KafkaLink& broker, Survey& survey) {
-    const auto offered = broker.max_version(ApiKey::kListGroups);
-    if (!offered) return offered.error();
-    const auto listed = broker.ask<ListGroupsResponse>(
-        ListGroupsRequest{},
-        std::clamp(*offered, kOldestListGroupsVersion, kListGroupsWithStateVersion));
-    if (!listed) return listed.error();
-    if (listed->error != ErrorCode::kNone)
-        return kafka_error(listed->error, "cannot list the consumer groups");
-    for (const ListedGroup& group : listed->groups) {
-        survey.listed_groups[group.group_id] = {group.protocol_type, group.state};
-        const bool is_share = group.protocol_type == kShareProtocolType;
-        auto found = is_share ? start_offsets_of(broker, group.group_id)
-                              : offsets_of(broker, group.group_id);
-        if (is_share && !found && found.error().code == Errc::kUnsupported) {
-            survey.unreadable_share_groups.push_back(group.group_id);
-            continue;
-        }
-        if (!found) return std::move(found).error();
-        // Kafka removes the offsets of a deleted topic or partition only after a while.
-        std::erase_if(found->offsets, [&](const GroupOffset& at) {
-            const Topic* const topic = find_topic(survey.topics, at.topic);
-            return topic == nullptr || at.partition >= std::ssize(topic->partitions);
-        });
-        std::ranges::sort(found->offsets, {},
-                          [](const GroupOffset& at) { return std::tie(at.topic, at.partition); });
-        if (found->offsets.empty()) continue;
-        if (group.group_id.empty())
-            survey.has_unnamed_group = true;
-        else
-            (is_share ? survey.share_groups : survey.groups).push_back(std::move(*found));
+// Adds the offsets that one listed group has in the topics of `survey`.
+Status add_offsets_of(KafkaNodes& nodes, const std::string& name, const CoordinatedGroup& listed,
+                      Survey& survey) {
+    const auto link = nodes.node(listed.coordinator);
+    if (!link) return link.error();
+    const bool is_share = listed.protocol_type == kShareProtocolType;
+    auto found = is_share ? start_offsets_of(**link, name) : offsets_of(**link, name);
+    if (is_share && !found && found.error().code == Errc::kUnsupported) {
+        survey.unreadable_share_groups.push_back(name);
+        return {};
     }
+    if (!found) return std::move(found).error();
+    // Kafka removes the offsets of a deleted topic or partition only after a while.
+    std::erase_if(found->offsets, [&](const GroupOffset& at) {
+        const Topic* const topic = find_topic(survey.topics, at.topic);
+        return topic == nullptr || at.partition >= std::ssize(topic->partitions);
+    });
+    std::ranges::sort(found->offsets, {},
+                      [](const GroupOffset& at) { return std::tie(at.topic, at.partition); });
+    if (found->offsets.empty()) return {};
+    if (name.empty())
+        survey.has_unnamed_group = true;
+    else
+        (is_share ? survey.share_groups : survey.groups).push_back(std::move(*found));
     return {};
-}
-
-// Adds the groups of a Walrus cluster, in which one broker coordinates all groups.  The other
-// brokers are not contacted, because Metadata lists a failed broker for some time.
-Status add_walrus_groups(KafkaNodes& nodes, Survey& survey) {
-    const auto coordinator = nodes.coordinator();
-    if (!coordinator) return coordinator.error();
-    // A broker that is not the coordinator lists no groups and reports no error, but it does fail
-    // an OffsetFetch.
-    const std::string probe(KafkaNodes::kAnyGroup);
-    if (const auto before = offsets_of(**coordinator, probe); !before) return before.error();
-    WALRUS_RETURN_IF_ERROR(add_groups_of(**coordinator, survey));
-    const auto after = offsets_of(**coordinator, probe);
-    return after ? Status() : Status(after.error());
-}
-
-// Returns the leader of each partition of the offsets topic.  These brokers are Kafka's group
-// coordinators.  Fails if a partition is offline, because no broker would list its groups.
-Result<std::vector<std::int32_t>> coordinator_ids(const MetadataResponse& metadata) {
-    std::vector<std::int32_t> ids;
-    const auto topic =
-        std::ranges::find(metadata.topics, kConsumerOffsetsTopic, &MetadataTopicResponse::name);
-    if (topic == metadata.topics.end()) return ids;
-    for (const MetadataPartition& partition : topic->partitions) {
-        if (partition.leader_id < 0) return offline_coordinator(partition.index);
-        ids.push_back(partition.leader_id);
-    }
-    return ids;
-}
-
-// Adds the groups of a Kafka cluster, in which every broker coordinates some of the groups.
-Status add_kafka_groups(KafkaNodes& nodes, Survey& survey) {
-    const auto before = coordinator_ids(nodes.metadata());
-    if (!before) return before.error();
-    for (const MetadataBroker& broker : nodes.metadata().brokers) {
-        const auto link = nodes.node(broker.node_id);
-        const Status added = link ? add_groups_of(**link, survey) : Status(link.error());
-        if (!added)
-            return Error{added.error().code,
-                         fmt::format("cannot read the consumer groups of broker {}: {}",
-                                     broker.node_id, added.error().message)};
-    }
-    // A group that moved between two ListGroups requests may be in neither response.
-    WALRUS_RETURN_IF_ERROR(nodes.refresh());
-    const auto after = coordinator_ids(nodes.metadata());
-    if (!after) return after.error();
-    if (*before == *after) return {};
-    return Error{Errc::kNotLeader,
-                 "cannot list the consumer groups: the group coordinators keep changing"};
 }
 
 // Moves the start offsets of `group` to the end of each partition in which it has no lag.  Kafka
 // stores a start offset late, so a drained queue would otherwise be delivered again.  The ends are
 // read before the lag, so that no record that arrives in between is skipped.
-Status skip_finished_records(KafkaNodes& nodes, Group& group) {
+Status skip_finished_records(KafkaNodes& nodes, Group& group, std::int32_t coordinator) {
     std::vector<Place> places;
     places.reserve(group.offsets.size());
     for (const GroupOffset& at : group.offsets) places.emplace_back(at.topic, at.partition);
     const auto ends = offsets_at(nodes, std::move(places), Edge::kEnd);
     if (!ends) return ends.error();
-    const auto link = nodes.coordinator(group.name);
+    const auto link = nodes.node(coordinator);
     const auto progress = link ? read_share_offsets(**link, group.name) : link.error();
     if (!progress) return progress.error();
     std::set<Place> drained;
@@ -376,13 +315,15 @@ Result<std::vector<Topic>> survey_topics(KafkaNodes& nodes, const std::set<std::
 }
 
 Status survey_groups(KafkaNodes& nodes, bool is_walrus, Survey& survey) {
-    WALRUS_RETURN_IF_ERROR(is_walrus ? add_walrus_groups(nodes, survey)
-                                     : add_kafka_groups(nodes, survey));
+    auto listed = list_groups_completely(nodes, is_walrus);
+    if (!listed) return std::move(listed).error();
+    survey.listed_groups = std::move(*listed);
+    for (const auto& [name, group] : survey.listed_groups)
+        WALRUS_RETURN_IF_ERROR(add_offsets_of(nodes, name, group, survey));
     if (!is_walrus)
         for (Group& group : survey.share_groups)
-            WALRUS_RETURN_IF_ERROR(skip_finished_records(nodes, group));
-    std::ranges::sort(survey.groups, {}, &Group::name);
-    std::ranges::sort(survey.share_groups, {}, &Group::name);
+            WALRUS_RETURN_IF_ERROR(skip_finished_records(
+                nodes, group, survey.listed_groups.at(group.name).coordinator));
     return {};
 }
 

@@ -1,7 +1,6 @@
 // Reads the topics, topic configs and committed offsets of a Walrus or Kafka cluster.
 #pragma once
 
-#include <map>
 #include <set>
 #include <string>
 #include <string_view>
@@ -11,6 +10,7 @@
 #include "walrus/base/result.h"
 #include "walrus/client/backup/manifest.h"
 #include "walrus/client/backup/observer.h"
+#include "walrus/client/group_listing.h"
 #include "walrus/client/kafka_nodes.h"
 
 namespace walrus::client::backup {
@@ -18,19 +18,13 @@ namespace walrus::client::backup {
 // The topic config in which Walrus reports a topic's replication factor.
 inline constexpr std::string_view kReplicationFactorConfig = "walrus.replication.factor";
 
-// A group of any kind, with or without committed offsets.
-struct GroupListing {
-    std::string protocol_type = {};  // Empty if the group has never had a member.
-    std::string state = {};          // Empty before Kafka 2.6.
-};
-
 struct Survey {
     std::vector<Topic> topics;  // Sorted by name.  The partitions have no offsets or pieces yet.
     std::vector<Group> groups;  // Sorted by name.  Groups without committed offsets are omitted.
     std::vector<Group> share_groups;                   // The same, with start offsets.
     std::vector<std::string> unreadable_share_groups;  // Kafka 4.0 does not report start offsets.
-    std::map<std::string, GroupListing> listed_groups;
-    bool has_unnamed_group = false;  // The group with the empty id has offsets for these topics.
+    CoordinatedGroups listed_groups;  // The groups of any kind, with or without offsets.
+    bool has_unnamed_group = false;   // The group with the empty id has offsets for these topics.
 };
 
 // Describes the topics of the last refresh() of `nodes`, except internal topics, and every

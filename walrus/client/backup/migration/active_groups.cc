@@ -48,12 +48,17 @@ Status add_consumer_members(KafkaLink& coordinator, const std::string& name,
     const auto response = coordinator.ask<ConsumerGroupDescribeResponse>(
         ConsumerGroupDescribeRequest{.group_ids = {name}}, 0);
     if (!response) return response.error();
-    for (const DescribedConsumerGroup& group : response->groups)
+    for (const DescribedConsumerGroup& group : response->groups) {
+        // The other errors mean that the group has another protocol, or cannot be described.
+        if (Error error = kafka_error(group.error, "cannot describe consumer group " + name);
+            error.code == Errc::kNotLeader)
+            return error;
         for (const DescribedConsumer& member : group.members) {
             found.topics.insert(member.topics.begin(), member.topics.end());
             for (const NamedHeldTopic& topic : member.target.topics)
                 found.topics.insert(topic.name);
         }
+    }
     return {};
 }
 
@@ -65,13 +70,21 @@ Status add_share_members(KafkaNodes& source, const std::string& name, GroupMembe
     return {};
 }
 
-Status add_group_members(KafkaNodes& source, const std::string& name, const GroupListing& listed,
-                         GroupMembership& found) {
+Status add_group_members(KafkaNodes& source, const std::string& name,
+                         const CoordinatedGroup& listed, GroupMembership& found) {
     if (listed.protocol_type == kShareProtocolType) return add_share_members(source, name, found);
     const auto coordinator = source.coordinator(name);
     if (!coordinator) return coordinator.error();
     WALRUS_RETURN_IF_ERROR(add_classic_members(**coordinator, name, found));
     return found.topics.empty() ? add_consumer_members(**coordinator, name, found) : Status();
+}
+
+Status look_up_listed_groups(KafkaNodes& source, const Survey& survey,
+                             const MigrationOptions& options) {
+    std::vector<std::string> names;
+    for (const auto& [name, listed] : survey.listed_groups)
+        if (!options.ignored_groups.contains(name)) names.push_back(name);
+    return source.look_up_coordinators(names, false);
 }
 
 // Returns the topics for which an open transaction has offsets of the group.
@@ -110,6 +123,7 @@ Result<std::set<std::string>> topics_with_pending_offsets(KafkaLink& coordinator
 
 Result<std::vector<std::string>> groups_in_transactions(KafkaNodes& source, const Survey& survey,
                                                         const MigrationOptions& options) {
+    WALRUS_RETURN_IF_ERROR(look_up_listed_groups(source, survey, options));
     std::vector<std::string> groups;
     for (const auto& [name, listed] : survey.listed_groups) {
         if (name.empty() || listed.protocol_type == kShareProtocolType ||
@@ -126,6 +140,7 @@ Result<std::vector<std::string>> groups_in_transactions(KafkaNodes& source, cons
 
 Result<std::vector<std::string>> active_groups(KafkaNodes& source, const Survey& survey,
                                                const MigrationOptions& options) {
+    WALRUS_RETURN_IF_ERROR(look_up_listed_groups(source, survey, options));
     std::vector<std::string> active;
     for (const auto& [name, listed] : survey.listed_groups) {
         if (listed.state == "Empty" || listed.state == "Dead" ||

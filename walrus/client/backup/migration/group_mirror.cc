@@ -71,7 +71,7 @@ std::map<std::string, OffsetPairs> pair_offsets(const std::vector<Group>& of_sou
 bool is_group_in_use(const Survey& of_target, const std::string& name) {
     const auto listed = of_target.listed_groups.find(name);
     if (listed == of_target.listed_groups.end()) return false;
-    const GroupListing& group = listed->second;
+    const CoordinatedGroup& group = listed->second;
     return group.protocol_type == kShareProtocolType ? group.state != "Empty"
                                                      : !group.protocol_type.empty();
 }

@@ -81,8 +81,7 @@ void CutSource::reset() {
 }
 
 Result<bool> CutSource::ask_for_cut(KafkaNodes& source, Cut& cut) {
-    auto link = coordinator_ ? source.node(*coordinator_) : source.controller();
-    if (!link) link = source.controller();
+    const auto link = source.controller();
     const auto offered = link ? (*link)->max_version(ApiKey::kListTransactions) : link.error();
     if (!offered) return offered.error();
     if (*offered < 0) return false;
@@ -99,9 +98,7 @@ Result<bool> CutSource::ask_for_cut(KafkaNodes& source, Cut& cut) {
             return kafka_error(response->error, what,
                                "the principal needs the Alter permission on the source cluster");
         case ErrorCode::kNotCoordinator:
-            if (const auto found = source.find_coordinator(KafkaNodes::kAnyGroup, false))
-                coordinator_ = *found;
-            return Error{Errc::kNotLeader, what + ": its coordinator has changed"};
+            return Error{Errc::kNotLeader, what + ": its controller has changed"};
         default: return kafka_error(response->error, what);
     }
     if (response->unknown_states == std::vector<std::string>{kTakeCut}) return false;
@@ -176,7 +173,6 @@ std::int64_t CutSource::take_cut() {
     }
     if (!is_taken) {
         cut_connection_.invalidate();
-        if (is_taken.error().code != Errc::kNotLeader) coordinator_.reset();
         // A broker that does not report its ends has used up the hold.
         return std::max(std::min<std::int64_t>(failures_, 5) * kCutIntervalMs,
                         9 * std::min(hold_ms_, steady_now_ms() - began_ms));
@@ -207,10 +203,10 @@ Status CutSource::list_groups(Cut& cut) {
         cut.share_groups = cut_groups(survey.share_groups);
         return {};
     }
-    const auto names = list_share_groups(**source);
-    if (!names) return names.error();
-    for (const std::string& name : *names) {
-        const auto link = (*source)->coordinator(name);
+    const auto groups = with_retries(**source, [&] { return list_share_groups(**source); });
+    if (!groups) return groups.error();
+    for (const auto& [name, listed] : *groups) {
+        const auto link = (*source)->node(listed.coordinator);
         const auto offsets = link ? read_share_offsets(**link, name) : link.error();
         if (!offsets) return offsets.error();
         cut.share_groups.push_back({name});

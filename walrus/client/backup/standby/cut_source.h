@@ -60,7 +60,6 @@ private:
 
     // Only the thread that takes cuts uses these.
     ClusterConnection cut_connection_;
-    std::optional<std::int32_t> coordinator_;
     std::int64_t hold_ms_;
     std::int64_t failures_ = 0;
     std::deque<HighWatermarks> watermarks_;  // The oldest is first.  Only it can have been reached.
