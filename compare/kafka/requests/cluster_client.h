@@ -74,6 +74,8 @@ public:
     using KafkaNodes::close_busy_links;
     using KafkaNodes::close_link;
     using KafkaNodes::forget_routes;
+    using KafkaNodes::knows_coordinator;
+    using KafkaNodes::look_up_coordinators;
     using KafkaNodes::negotiate_versions;
 
     // Calls `attempt` until it succeeds, or has failed for the options' two minutes.

@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include <set>
+#include <tuple>
 
 #include "compare/kafka/requests/request_state.h"
 #include "walrus/protocol/kafka/group_admin_messages.h"
@@ -29,16 +30,35 @@ Status on_each_broker(RequestState& state, const harness::StepCall& call,
     });
 }
 
+// Returns a preparation for run_operations() that looks up the coordinators of a connection's next
+// keys together, so that an operation takes one request.  `call` must outlive it.
+std::function<void(ClusterClient&, std::uint64_t)> coordinator_prefetch(
+    const harness::StepCall& call, std::uint64_t count, bool is_transaction,
+    const std::function<std::string(std::uint64_t number)>& key_of) {
+    constexpr std::size_t kPrefetchedKeys = 256;
+    return [=, &call](ClusterClient& client, std::uint64_t number) {
+        if (client.knows_coordinator(key_of(number), is_transaction)) return;
+        std::set<std::string> keys;
+        while (keys.size() < kPrefetchedKeys && (call.step.repeat || number < count) &&
+               keys.insert(key_of(number)).second)
+            number += call.step.connections;
+        // After a failure, the operation looks up its own key, and its latency shows the outage.
+        std::ignore =
+            client.look_up_coordinators(std::vector(keys.begin(), keys.end()), is_transaction);
+    };
+}
+
 }  // namespace
 
-Status run_operations(
-    RequestState& state, const harness::StepCall& call, std::uint64_t count,
-    const std::function<Status(ClusterClient&, std::uint64_t number)>& operation) {
+Status run_operations(RequestState& state, const harness::StepCall& call, std::uint64_t count,
+                      const std::function<Status(ClusterClient&, std::uint64_t number)>& operation,
+                      const std::function<void(ClusterClient&, std::uint64_t number)>& prepare) {
     const std::uint32_t connections = call.step.connections;
     return run_in_parallel(connections, connections, [&](std::uint64_t number) -> Status {
         ClusterClient client(state.options, call.topics);
         for (; (call.step.repeat || number < count) && !call.stop.stop_requested();
              number += connections) {
+            if (prepare) prepare(client, number);
             const std::uint64_t begin_ns = now_ns();
             WALRUS_RETURN_IF_ERROR(operation(client, number));
             call.completed(now_ns() - begin_ns, 0);
@@ -52,17 +72,21 @@ Status commit_step(RequestState& state, const harness::StepCall& call) {
     const std::uint64_t count = call.step.count > 0 ? call.step.count : groups;
     if (!call.step.repeat)
         state.committed_groups = std::max(state.committed_groups, std::min(groups, count));
+    const auto group_of = [&](std::uint64_t number) {
+        return fmt::format("{}{}", kCommittingGroup, number % groups);
+    };
     return run_operations(
-        state, call, count, [&](ClusterClient& client, std::uint64_t number) -> Status {
-            kafka::OffsetCommitRequest request{
-                .group_id = fmt::format("{}{}", kCommittingGroup, number % groups)};
+        state, call, count,
+        [&](ClusterClient& client, std::uint64_t number) -> Status {
+            kafka::OffsetCommitRequest request{.group_id = group_of(number)};
             for (std::uint32_t partition = 0; partition < request_partitions_of(call); ++partition)
                 add_partition(request.topics, call.topics, partition).committed_offset =
                     static_cast<std::int64_t>(number);
             WALRUS_RETURN_IF_ERROR(client.ask_coordinator<kafka::OffsetCommitResponse>(
                 request.group_id, false, request, 7));
             return {};
-        });
+        },
+        coordinator_prefetch(call, count, false, group_of));
 }
 
 Status administer_groups_step(RequestState& state, const harness::StepCall& call) {
@@ -113,11 +137,14 @@ Status administer_groups_step(RequestState& state, const harness::StepCall& call
 Status init_transactions_step(RequestState& state, const harness::StepCall& call) {
     constexpr std::int32_t kOpenTransactionMs = 900'000;  // The longest that brokers accept.
     const std::uint64_t count = std::max<std::uint64_t>(call.step.count, 1);
+    // Flink names its ids by sink, task and checkpoint.
+    const auto id_of = [](std::uint64_t number) {
+        return fmt::format("orders-enrichment-sink-{}-{}", number % 8, number / 8);
+    };
     return run_operations(
-        state, call, count, [&](ClusterClient& client, std::uint64_t number) -> Status {
-            // Flink names its ids by sink, task and checkpoint.
-            const std::string id =
-                fmt::format("orders-enrichment-sink-{}-{}", number % 8, number / 8);
+        state, call, count,
+        [&](ClusterClient& client, std::uint64_t number) -> Status {
+            const std::string id = id_of(number);
             const auto producer = client.ask_coordinator<kafka::InitProducerIdResponse>(
                 id, true, kafka::InitProducerIdRequest{id, kOpenTransactionMs}, 1);
             if (!producer) return producer.error();
@@ -127,7 +154,8 @@ Status init_transactions_step(RequestState& state, const harness::StepCall& call
             WALRUS_RETURN_IF_ERROR(
                 client.ask_coordinator<kafka::AddOffsetsToTxnResponse>(id, true, request, 1));
             return {};
-        });
+        },
+        coordinator_prefetch(call, count, true, id_of));
 }
 
 Status describe_transactions_step(RequestState& state, const harness::StepCall& call) {

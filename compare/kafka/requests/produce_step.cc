@@ -43,10 +43,7 @@ private:
 class PreparedProducer {
 public:
     PreparedProducer(RequestState& state, const harness::StepCall& call, std::uint64_t number)
-        : state_(state),
-          call_(call),
-          client_(state.options, call.topics),
-          group_client_(state.options, call.topics) {
+        : state_(state), call_(call), client_(state.options, call.topics) {
         if (call.step.reconnect) client_.negotiate_versions();
         if (call.step.action == harness::StepAction::kTransact)
             id_ = fmt::format("transact-{}", number);
@@ -163,7 +160,7 @@ private:
         for (const auto& [partition, part] : rounds_.back().parts)
             add_partition(request.topics, call_.topics, partition).committed_offset =
                 static_cast<std::int64_t>(offset);
-        WALRUS_RETURN_IF_ERROR(group_client_.ask_coordinator<kafka::TxnOffsetCommitResponse>(
+        WALRUS_RETURN_IF_ERROR(client_.ask_coordinator<kafka::TxnOffsetCommitResponse>(
             *id_, false, request, adds_implicitly() ? 5 : 2));
         return {};
     }
@@ -268,7 +265,6 @@ private:
     RequestState& state_;
     const harness::StepCall& call_;
     ClusterClient client_;
-    ClusterClient group_client_;     // Each client remembers only one coordinator.
     std::optional<std::string> id_;  // The transactional id.
     records::BatchProducer producer_;
     std::map<std::uint32_t, std::uint32_t> sequences_;  // The next one, by partition.

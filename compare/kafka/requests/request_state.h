@@ -54,8 +54,11 @@ inline std::uint32_t request_partitions_of(const harness::StepCall& call) {
 }
 
 // Does the step's `count` operations on its connections.  Connection n does every n-th of them.
-Status run_operations(RequestState& state, const harness::StepCall& call, std::uint64_t count,
-                      const std::function<Status(ClusterClient&, std::uint64_t number)>& operation);
+// The latency of an operation does not include `prepare`, which runs before it.
+Status run_operations(
+    RequestState& state, const harness::StepCall& call, std::uint64_t count,
+    const std::function<Status(ClusterClient&, std::uint64_t number)>& operation,
+    const std::function<void(ClusterClient&, std::uint64_t number)>& prepare = {});
 // Reads every partition from `offsets` to its acknowledged end.  While `is_growing` is true, it
 // waits for further records.
 Status follow_partitions(RequestState& state, const harness::StepCall& call,
