@@ -125,6 +125,7 @@ VolumeUse use_of(const FileIndex& index, const FileIndex* before, std::uint64_t 
     if (file_size == 0) return use;
     use.alone = alone_bytes > 0 && alone_bytes >= bytes - bytes / 8;
     if (use.alone) {
+        use.is_mostly_padding = bytes < file_size / 4;
         use.live_bytes = std::max(use.live_bytes, alone_live);
         return use;
     }
@@ -143,7 +144,7 @@ SortChoice choose_volumes(const std::vector<Volume>& volumes,
     const bool needs_space = is_disk_full || has_too_much_waste(uses);
     const std::optional<std::size_t> emptiest = is_disk_full ? emptiest_volume(uses) : std::nullopt;
     const auto is_needed = [&](std::size_t i) {
-        if (i == emptiest) return true;
+        if (i == emptiest || (is_disk_full && uses[i]->is_mostly_padding)) return true;
         const bool is_nearly_dead =
             uses[i]->live_bytes < uses[i]->size_bytes / kToleratedWasteDivisor;
         return (uses[i]->mixed && uses[i]->has_large_index && !space_only) || is_nearly_dead ||

@@ -21,6 +21,7 @@ struct VolumeUse {
     std::uint64_t deleted_bytes = 0;  // The size of the deleted records, without any padding.
     bool has_large_index = false;     // The index cache could hold only a few such indexes.
     bool is_in_demand = false;        // Readers have paid for its rewrite (rewrite_demand.h).
+    bool is_mostly_padding = false;   // It is alone, and its flushes were far smaller than a block.
 };
 
 // The topic's log start; nullopt: it does not exist any more.
@@ -43,7 +44,8 @@ struct SortChoice {
 // The first volumes that give back space, or are better to read afterwards.  `uses` are those of
 // `volumes`; one that has none must stay as it is.
 // - An interleaved file stays unless it is in demand or has a large index.
-// - A log file that is mostly one topic's is left to that topic's retention.
+// - A log file that is mostly one topic's is left to that topic's retention, unless it is mostly
+//   padding and `is_disk_full`.
 // - A half dead file waits while the log as a whole wastes little space, unless `is_disk_full`.
 // - With `is_disk_full`, a few deleted records are enough, and the emptiest such file goes first.
 // - What fits into one file with its neighbours is written together with them.

@@ -60,6 +60,24 @@ TEST(VolumeUse, AFullDiskRewritesMostlyLiveFilesAndBeginsWithTheEmptiest) {
         choose_volumes(volumes, {use(*index), use(*index)}, kLogFileSize, true, 0, true).empty());
 }
 
+TEST(VolumeUse, AFullDiskRewritesAFileOfOneTopicThatIsMostlyPadding) {
+    constexpr std::uint64_t kFlushes = kLogFileSize / env::kBlockSize - 1;
+    IndexBuilder builder(0);
+    IndexBuilder::Chain chain;
+    for (std::uint64_t flush = 0; flush < kFlushes; ++flush) {
+        const Lsn at{(flush + 1) * env::kBlockSize};
+        builder.add(chain, {0, Offset{flush}, at, at + 100, false});
+    }
+    const auto index =
+        std::move(builder).finish(1, 0, {{0, 0, 0, Offset{kFlushes}, kFlushes * 100}});
+    const auto is_chosen = [](const FileIndex& file, bool is_full) {
+        return !choose_volumes({{0, 0, 0}}, {use(file)}, kLogFileSize, true, 0, is_full).empty();
+    };
+    EXPECT_TRUE(is_chosen(*index, true));
+    EXPECT_FALSE(is_chosen(*index, false));
+    EXPECT_FALSE(is_chosen(*in_turn(1, 64 << 10), true));
+}
+
 TEST(VolumeUse, ALogFileOfOneTopicIsLeftToItsRetention) {
     const auto index = in_turn(1, 64 << 10);
     const Offset end = index->topics().front().end_offset;
