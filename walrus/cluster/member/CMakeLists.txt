@@ -38,6 +38,7 @@ if(WALRUS_BUILD_TESTS)
                       shards/shard_map_test.cc disks/disks_test.cc
                       calls_test.cc operations/decommission_test.cc
                       disks/full_disks_test.cc joining/seed_discovery_test.cc power_failure_test.cc
+                      disks/coordinator_reserve_test.cc
               DEPS walrus::cluster_member walrus::testing)
   walrus_test(walrus_cluster_threads_test LABEL unit SOURCES test_members.cc threads_test.cc
               DEPS walrus::cluster_member walrus::testing)

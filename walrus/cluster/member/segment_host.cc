@@ -9,7 +9,9 @@
 #include "walrus/base/log.h"
 #include "walrus/cluster/member/batch_limit.h"
 #include "walrus/cluster/member/channels.h"
+#include "walrus/cluster/metadata/coordinator_logs.h"
 #include "walrus/cluster/segments/message_codec.h"
+#include "walrus/cluster/store/reserve_shares.h"
 
 namespace walrus::member {
 namespace {
@@ -250,9 +252,14 @@ bool SegmentHost::wants_flush() const {
 // --- disk space ---
 
 Status SegmentHost::check_disk_budget(const cluster::Topic& partition) const {
+    if (cluster::is_coordinator_log(partition)) {
+        const StoreHost& host = last_host(partition);
+        return host.store().wals().accepts_coordinator_batches() ? Status()
+                                                                 : host.check_disk_budget();
+    }
     if (has_full_disk_) {
         const StoreHost& host = last_host(partition);
-        if (!partition.is_companion() || !host.store().budget().balance().accepts_compaction)
+        if (!partition.is_companion() || !host.store().wals().balance().accepts_compaction)
             WALRUS_RETURN_IF_ERROR(host.check_disk_budget());
     }
     if (!node_->disks().is_any_full()) return {};
@@ -268,7 +275,8 @@ Status SegmentHost::check_disk_budget(const cluster::Topic& partition) const {
 std::optional<std::uint64_t> SegmentHost::low_follower_window(cluster::TopicId id) const {
     const cluster::DiskReports& disks = node_->disks();
     const cluster::Topic* const partition = disks.is_any_low() ? state_.topic(id) : nullptr;
-    if (partition == nullptr) return std::nullopt;
+    // A coordinator log has one batch in flight, and must not wait for blocked partitions.
+    if (partition == nullptr || cluster::is_coordinator_log(*partition)) return std::nullopt;
     for (const cluster::ReplicaId& replica : partition->last().replicas) {
         if (replica.node == member_.id || !disks.has_low_disk(replica.node)) continue;
         const std::uint64_t bytes =
@@ -283,19 +291,23 @@ bool SegmentHost::exceeds_disk_budget(const cluster::Message& message) const {
     if (!has_full_disk_ || request == nullptr) return false;
     const auto is_marker = [](const cluster::Batch& batch) { return batch.producer.is_marker(); };
     if (std::ranges::all_of(request->batches, is_marker)) return false;
-    const replica_store::DiskBalance balance = store_of(request->key).budget().balance();
+    replica_store::StoreWals& wals = store_of(request->key).wals();
+    const cluster::Topic* const partition = state_.topic(request->key.topic);
+    if (partition != nullptr && cluster::is_coordinator_log(*partition))
+        return !wals.accepts_coordinator_batches(request->recovery);
+    const replica_store::DiskBalance balance = wals.balance();
     if (balance.accepts_replication) return false;
     if (request->recovery)
         return !balance.accepts_failover_copies ||
                stores_.host_of(request->key).admissible_bytes() == 0;
     // The last file is kept for the WAL rewrite in any case.
-    if (!balance.accepts_failover_copies && balance.available_bytes < 2 * member_.log_file_bytes)
+    if (!balance.accepts_failover_copies &&
+        balance.available_bytes < replica_store::reserve_floor_bytes(member_.log_file_bytes))
         return true;
     // If the ack quorum needs this replica, the leader rejects producers too.  The records that it
     // has already accepted must be committed, or no marker and no rollover could follow them.
     std::uint64_t end = request->first;
     for (const cluster::Batch& batch : request->batches) end += batch.records;
-    const cluster::Topic* const partition = state_.topic(request->key.topic);
     if (partition != nullptr && partition->is_companion() && balance.accepts_compaction)
         return false;
     return partition == nullptr || end <= request->high_watermark ||
@@ -381,8 +393,13 @@ void SegmentHost::append(cluster::TopicId topic, cluster::Batch batch, AppendCal
         return node_->append(appends_.add(std::move(done)), topic, std::move(batch));
     // While the other replicas acknowledge, the writes that wait for space must not fill the
     // memory.
-    const cluster::Topic* const partition = full_stores_ > 0 ? state_.topic(topic) : nullptr;
+    const cluster::Topic* const partition =
+        full_stores_ > 0 || has_full_disk_ ? state_.topic(topic) : nullptr;
     if (admissible_bytes_ == 0 || (partition != nullptr && last_host(*partition).holds_too_much()))
+        return done({0, topic, cluster::AppendOutcome::kBusy, {}});
+    // The rewrite may be about to free a file, so the caller should try again.
+    if (partition != nullptr && cluster::is_coordinator_log(*partition) &&
+        !check_disk_budget(*partition))
         return done({0, topic, cluster::AppendOutcome::kBusy, {}});
     if (const std::optional<std::uint64_t> window = low_follower_window(topic)) {
         if (low_follower_bytes_ > *window)

@@ -5,8 +5,8 @@ set(cluster_store_sources adopted.cc checkpoint.cc checkpoints.cc copy_index.cc 
 
 walrus_room(cluster_store
   HEADERS adopted.h checkpoint.h copy_index.h copy_log.h found.h mutants.h record.h
-          replica_limit.h retired_copies.h run_note.h store.h store_wals.h stream_name.h
-          write_turns.h disk_budget.h
+          replica_limit.h reserve_shares.h retired_copies.h run_note.h store.h store_wals.h
+          stream_name.h write_turns.h disk_budget.h
   SOURCES ${cluster_store_sources} copies.cc
   DEPS    walrus::base walrus::cluster_segments walrus::env walrus::wal
   TESTS   adopted_test.cc checkpoint_test.cc copies_test.cc driven_test.cc parts_test.cc

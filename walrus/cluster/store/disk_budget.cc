@@ -3,12 +3,11 @@
 #include <algorithm>
 
 #include "walrus/base/defect.h"
+#include "walrus/cluster/store/reserve_shares.h"
 
 namespace walrus::replica_store {
 namespace {
 
-// The files of the metadata log have this size, unless the WAL files are smaller.
-constexpr std::uint64_t kMetadataFileBytes = 16 << 20;
 // The part of the reserve that grows with the disk stops growing here.
 constexpr std::uint64_t kLargeDiskReserveBytes = std::uint64_t{16} << 30;
 
@@ -41,10 +40,12 @@ void DiskBudget::recompute(const wal::WritePosition& position) {
         excess_over(measured_.space.free_bytes + measured_.usage.last_file_lsn, position_.file_lsn);
     // The files of other programs do not count, so a large shared disk needs no large reserve.
     const std::uint64_t usable = available + measured_.usage.live_bytes;
-    const std::uint64_t metadata_file = std::min(file_bytes_, kMetadataFileBytes);
+    const std::uint64_t metadata_file = metadata_file_bytes(file_bytes_);
     // The WAL has just entered one file when the disk becomes full.  The rewrite needs another.
+    // Coordinator logs need one file to continue in, and one for what they and others keep.
     const std::uint64_t wanted =
-        2 * file_bytes_ + metadata_file + std::min(usable / 100, kLargeDiskReserveBytes);
+        2 * file_bytes_ + metadata_file +
+        std::max(2 * file_bytes_, std::min(usable / 100, kLargeDiskReserveBytes));
     const std::uint64_t reserve = configured_reserve_bytes_ != 0
                                       ? configured_reserve_bytes_
                                       : std::min(wanted, measured_.space.size_bytes / 5 * 2);
@@ -66,19 +67,14 @@ void DiskBudget::recompute(const wal::WritePosition& position) {
     // A restart must not renew the share of compaction, which leaves the rest to failovers.
     const std::uint64_t used =
         has_had_space_ ? overdrawn : excess_over(position_.end_lsn, position_.file_lsn);
-    const std::uint64_t compaction_share =
-        available < file_bytes_
-            ? 0
-            : std::max(file_bytes_, excess_over(available, 2 * file_bytes_)) / 2;
-    balance_ = {
-        .available_bytes = available,
-        .reserve_bytes = reserve,
-        .copy_headroom_bytes = now == DiskLevel::kOk ? available - copy_threshold : 0,
-        .stored_bytes = measured_.usage.live_bytes,
-        .accepts_replication = has_had_space_ && overdrawn < file_bytes_ / 4,
-        .accepts_failover_copies =
-            overdrawn < std::max(file_bytes_ / 4 * 3, excess_over(available, 2 * file_bytes_)),
-        .accepts_compaction = now != DiskLevel::kFull || used < compaction_share};
+    balance_ = {.available_bytes = available,
+                .reserve_bytes = reserve,
+                .copy_headroom_bytes = now == DiskLevel::kOk ? available - copy_threshold : 0,
+                .stored_bytes = measured_.usage.live_bytes,
+                .accepts_replication = has_had_space_ && overdrawn < file_bytes_ / 4,
+                .accepts_failover_copies = overdrawn < failover_share_bytes(available, file_bytes_),
+                .accepts_compaction = now != DiskLevel::kFull ||
+                                      used < compaction_share_bytes(available, file_bytes_)};
     if (mutant_on(Defect::kRepairIgnoresSpace)) balance_.copy_headroom_bytes = UINT32_MAX;
     level_ = now;
     backlog_bytes_ = excess_over(available, reserve + file_bytes_) + file_bytes_ / 4;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "walrus/cluster/store/reserve_shares.h"
 #include "walrus/wal/many_topics.h"
 
 namespace walrus::replica_store {
@@ -145,7 +146,31 @@ bool StoreWals::measure(const std::function<env::DiskSpace()>& disk_space, bool 
     const DiskMeasurement measurement{disk_space(), space_usage(), position()};
     if (measurement.usage.changes_started != finished_before && !is_forced) return false;
     budget_.update(measurement);
+    if (!budget_.is_full()) lasting_bytes_ = 0;
     return true;
+}
+
+DiskBalance StoreWals::balance() const {
+    DiskBalance balance = budget_.balance();
+    const std::uint64_t available = balance.available_bytes;
+    const std::uint64_t file_bytes = of_disk_.file_size;
+    if (available < reserve_floor_bytes(file_bytes)) return balance;
+    const std::uint64_t lasting = lasting_bytes_;
+    if (lasting < failover_share_bytes(available, file_bytes))
+        balance.accepts_failover_copies = true;
+    if (lasting < compaction_share_bytes(available, file_bytes)) balance.accepts_compaction = true;
+    return balance;
+}
+
+bool StoreWals::accepts_coordinator_batches(bool is_failover_copy) {
+    if (!budget_.is_full()) return true;
+    // Padding moves a WAL on much faster than the small batches suggest.
+    budget_.advance(position());
+    if (budget_.balance().available_bytes >= coordinator_floor_bytes(of_disk_.file_size))
+        return true;
+    // The end of the file is kept for fences, removals and transaction markers.
+    const wal::WritePosition at = wal::write_position(*find(Durability::kDisk));
+    return at.end_lsn < at.file_lsn + of_disk_.file_size / 8 * (is_failover_copy ? 7 : 6);
 }
 
 Status StoreWals::note_run() {

@@ -67,6 +67,18 @@ public:
     bool measure(const std::function<env::DiskSpace()>& disk_space, bool is_forced);
     wal::WritePosition position() const;
 
+    // Counts records that a full disk has taken and that stay there, unlike those of coordinator
+    // logs, which are soon deleted.
+    void count_lasting_records(std::uint64_t size_bytes) { lasting_bytes_ += size_bytes; }
+    // Returns the budget's balance.  The budget charges its shares with all that the WALs write.
+    // Above the floor of the reserve, only the lasting records count here, because the rewrite
+    // reclaims the rest.
+    DiskBalance balance() const;
+    // Returns true if the disk takes batches of coordinator logs.  It does until the disk is below
+    // their floor and the current WAL file is nearly used up.  The copies of a failover get more of
+    // that file, so that a seal can complete the batches that some replicas have taken.
+    bool accepts_coordinator_batches(bool is_failover_copy = false);
+
 private:
     Status add(cluster::Durability durability);
     std::string directory_of(cluster::Durability durability) const;
@@ -76,7 +88,8 @@ private:
     const wal::Options of_disk_;
     const std::string store_;
     DiskBudget budget_;
-    std::mutex mutex_;  // It is held while a WAL or a writer is added.
+    std::atomic<std::uint64_t> lasting_bytes_ = 0;  // It is reset when the disk has space.
+    std::mutex mutex_;                              // It is held while a WAL or a writer is added.
     RunNote note_ = {};
     bool went_down_ = false;  // The host has crashed since the WALs were last written.
     std::atomic<bool> lost_power_ = false;

@@ -36,8 +36,8 @@ std::vector<Setting> maintenance_settings() {
             "disk_reserve_bytes",
             "Reject producers when less than this many bytes are available on a disk. The reserve "
             "keeps deletions, failovers, offset commits and restarts working. 0 means two WAL "
-            "files, one file of the metadata log, and 1% of the space that the broker can use, up "
-            "to 16 GiB."),
+            "files, one file of the metadata log, and 1% of the space that the broker can use. "
+            "That last part is at least two WAL files and at most 16 GiB."),
         on_off<&Config::balance_replicas>(
             "balance_replicas",
             "Move replicas in the background, so that they are spread "

@@ -4,7 +4,7 @@
     WALRUS_FULL_DISK_FS         tmpfs (default) or ext4
     WALRUS_FULL_DISK_COMMIT_S   for how long a group commits on full disks (default 1)
     WALRUS_FULL_DISK_RESUME_S   the time within which writes must resume (default 60)
-    WALRUS_FULL_DISK_FILE_MIB   wal_file_bytes in MiB; a disk holds 14 such files (default 4)
+    WALRUS_FULL_DISK_FILE_MIB   wal_file_bytes in MiB; a disk holds 20 such files (default 4)
     WALRUS_FULL_DISK_FLAGS      further flags of walrusd, such as --loops=4
 """
 
@@ -34,7 +34,7 @@ FILE_SYSTEM = os.environ.get("WALRUS_FULL_DISK_FS", "tmpfs")
 COMMIT_S = float(os.environ.get("WALRUS_FULL_DISK_COMMIT_S", "1"))
 RESUME_S = float(os.environ.get("WALRUS_FULL_DISK_RESUME_S", PATIENCE_S))
 FILE_BYTES = int(os.environ.get("WALRUS_FULL_DISK_FILE_MIB", "4")) << 20
-DISK_BYTES = 14 * FILE_BYTES
+DISK_BYTES = 20 * FILE_BYTES
 FLAGS = (f"--wal-file-bytes={FILE_BYTES}", "--ring-size-bytes=4MiB",
          "--retention-check-interval-ms=500", *os.environ.get("WALRUS_FULL_DISK_FLAGS", "").split())
 KAFKA_STORAGE_ERROR = 56

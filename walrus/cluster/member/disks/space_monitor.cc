@@ -6,6 +6,7 @@
 
 #include "walrus/base/log.h"
 #include "walrus/cluster/member/disks/reserve_file.h"
+#include "walrus/cluster/store/reserve_shares.h"
 
 namespace walrus::member {
 namespace {
@@ -40,11 +41,26 @@ void SpaceMonitor::tick() {
         if (!parts_.placement.is_online(number)) continue;
         measure(number, disk);
         if (update_level(number, disk)) is_report_due = true;
-        const bool accepts = store(number).budget().balance().accepts_compaction;
+        const bool accepts = store(number).wals().balance().accepts_compaction;
         if (std::exchange(disk.accepts_compaction, accepts) != accepts) is_report_due = true;
+        log_coordinator_floor(number, disk);
     }
     if (is_report_due && store(0).budget().is_measured())
         parts_.segments.report_disks(make_report());
+}
+
+void SpaceMonitor::log_coordinator_floor(std::uint32_t number, Disk& disk) {
+    const bool accepts = store(number).wals().accepts_coordinator_batches();
+    if (std::exchange(disk.accepts_coordinator_batches, accepts) == accepts) return;
+    const replica_store::Options& options = store(number).options();
+    if (accepts)
+        return log(LogLevel::kInfo,
+                   fmt::format("resuming writes to the coordinator logs in {}", options.directory));
+    log(LogLevel::kError,
+        fmt::format("pausing writes to the coordinator logs in {}: {} MiB are available, and they "
+                    "need {} MiB; delete topics, lower their retention, or enlarge the disk",
+                    options.directory, store(number).budget().balance().available_bytes >> 20,
+                    replica_store::coordinator_floor_bytes(options.file_size_bytes) >> 20));
 }
 
 // No deletion can be committed without the metadata log, so it takes precedence over the rewrite.

@@ -34,6 +34,7 @@ private:
     struct Disk {
         replica_store::DiskLevel level = replica_store::DiskLevel::kOk;
         bool accepts_compaction = true;
+        bool accepts_coordinator_batches = true;
         // The store started without replicas, and has only the measurement of the start.
         bool is_new = false;
         bool is_measuring = false;
@@ -49,6 +50,8 @@ private:
     void update_placement(std::uint32_t number, Disk& disk);
     // Gives the empty WAL files of its disk to a metadata log that stays without space.
     void unblock_metadata_log();
+    // Logs when the disk stops or resumes taking the batches of coordinator logs.
+    void log_coordinator_floor(std::uint32_t number, Disk& disk);
     cluster::DiskReport make_report() const;
     // Returns the free space that the metadata log needs on the store's disk.
     std::uint64_t metadata_bytes(std::uint32_t number) const;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "walrus/base/log.h"
+#include "walrus/cluster/metadata/coordinator_logs.h"
 
 namespace walrus::member {
 namespace {
@@ -44,6 +45,12 @@ bool StoreHost::store_accepts_writes() const {
 
 void StoreHost::write_to_store(cluster::DiskWrite&& write, std::uint64_t size) {
     context_.on_submit(write);
+    if (store_->budget().is_full() &&
+        std::holds_alternative<cluster::StoreBatches>(write.operation)) {
+        const cluster::Topic* const partition = context_.state.topic(write.key.topic);
+        if (partition == nullptr || !cluster::is_coordinator_log(*partition))
+            store_->wals().count_lasting_records(size);
+    }
     store_->write(std::move(write));
     written_bytes_ += size;
     count_written(size);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "walrus/cluster/metadata/coordinator_logs.h"
 #include "walrus/cluster/metadata/reassignment.h"
 #include "walrus/cluster/metadata/remote_log.h"
 
@@ -22,6 +23,13 @@ bool delays_retention(const Topic& partition, const Mark& end, bool is_blocked) 
     return keep.reclaim_read || (keep.max_bytes != 0 && end.bytes >= keep.max_bytes) ||
            (keep.max_records != 0 && end.length >= keep.max_records) ||
            (tiered != partition.config.settings.end() && tiered->second == "true");
+}
+
+// Returns true if the open segment of a coordinator log takes too much of a disk's reserve.  The
+// log can delete only sealed segments.  Its batches are small, so their headers count.
+bool strains_reserve(const Mark& end) {
+    constexpr std::uint64_t kStoredBatchOverheadBytes = 128;
+    return end.bytes + end.length * kStoredBatchOverheadBytes >= kWorthSealingBytes;
 }
 
 // Returns the leader of a segment with fewer roles on full disks, or kNobody if there is none.
@@ -78,6 +86,8 @@ NodeId leader_after_space_rollover(const ClusterData& data, const Topic& partiti
     }
     const NodeId better = is_full ? leader_on_better_disks(data, partition, conditions) : kNobody;
     if (better != kNobody) return better;
+    if (is_coordinator_log(partition))
+        return is_full && strains_reserve(end) ? open.leader.node : kNobody;
     // A partition that still takes records would roll over again and again.
     const bool is_blocked = disks.is_full(open.leader.node, partition.id) ||
                             disks.blocking_follower(data, partition) != kNobody;
