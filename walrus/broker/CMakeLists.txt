@@ -34,6 +34,7 @@ walrus_room(broker
           share/share_config.h share/share_context.h share/share_coordinator.h share/share_group.h
           share/share_groups.h share/share_options.h share/share_request.h share/share_sessions.h
           share/state_writer.h groups/group_operations.h share/state_client.h
+          groups/logs/group_router.h groups/logs/offset_scan.h
   SOURCES call_codec.cc call_router.cc cluster_broker.cc compaction/compaction.cc
           compaction/compaction_plan.cc compaction/compactor.cc compaction/key_sieve.cc
           compaction/key_table.cc
@@ -71,6 +72,9 @@ walrus_room(broker
           transactions/transactional_id_removal.cc transactions/transactional_ids.cc types.cc
           worker_pool.cc coordinator/coordinator_log.cc coordinator/coordinator_runtime.cc
           coordinator/coordinator_state.cc share/state_client.cc share/state_service.cc
+          groups/logs/group_calls.cc groups/logs/group_entries.cc groups/logs/group_mover.cc
+          groups/logs/group_router.cc groups/logs/log_offsets.cc groups/logs/offset_scan.cc
+          groups/logs/read_floors.cc
   COLD_SOURCES
           groups/migration/classic_members.cc groups/migration/consumer_protocol.cc
           groups/migration/protocol_change.cc remote/bucket_owner.cc remote/checkpoint_reader.cc
@@ -114,6 +118,7 @@ walrus_room(broker
           share/share_test.cc groups/group_operations_test.cc cluster_notebook_test.cc
           compaction/lost_outputs_test.cc compaction/compaction_plan_test.cc
           compaction/key_sieve_test.cc
+          groups/logs/group_entries_test.cc groups/logs/group_logs_test.cc
           cancel_scope_test.cc peer_questions_test.cc
           groups/offset_writer_test.cc partition/recompression_test.cc
   TEST_DEPS walrus::testing

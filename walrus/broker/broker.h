@@ -30,8 +30,10 @@
 namespace walrus::broker {
 
 class EndReader;
+class GroupRouter;
 class ShareGroups;
 class TransactionCoordinator;
+struct TransactionalCommit;
 
 using WatchId = std::uint64_t;  // 0 is none.
 
@@ -282,6 +284,7 @@ public:
     virtual void new_producer_id(std::function<void(Result<std::int64_t>)> done) = 0;
     // Null: there are none.
     virtual TransactionCoordinator* transactions() = 0;
+    virtual GroupRouter& group_router() = 0;
     virtual Notebook* notebook() = 0;
     virtual ShareGroups* share_groups() = 0;
 
@@ -323,15 +326,21 @@ public:
     virtual std::optional<std::uint64_t> read_page(std::string_view group, std::uint64_t position,
                                                    std::vector<OffsetCommit>& page) const = 0;
     virtual bool has_offsets(std::string_view group) const = 0;
-    // Returns the number of committed offsets of all groups, in constant time.
+    // The next three concern the groups whose state this broker has.
+    // Returns the number of committed offsets, in constant time.
     virtual std::uint64_t offset_count() const = 0;
     // Returns all groups that have offsets.  On the event loop of a server, use group_after().
     virtual std::vector<std::string> groups() const = 0;
     // Returns the first group after `after` that has offsets or persisted metadata.  For a short
     // time, it may also return a group whose only offsets were in a deleted topic.
     virtual std::optional<std::string> group_after(std::string_view after) const = 0;
-    // Returns true if an unfinished transaction holds an offset of the group.
+    // Returns the partitions in which an unfinished transaction holds an offset of the group, or
+    // nothing while that is unknown.
+    virtual std::optional<std::set<std::pair<std::string, std::int32_t>>> unstable(
+        std::string_view group) const = 0;
     virtual bool has_pending_offsets(std::string_view group) const = 0;
+    // Adds offsets to the producer's open transaction; see TransactionCoordinator::add_offsets().
+    virtual void commit_in_transaction(TransactionalCommit commit) = 0;
     virtual void forget_group(std::string_view group, StatusCallback done) = 0;
     // Of a group in these places; what it has not committed is fine.
     virtual void forget_offsets(std::string_view group, std::vector<TopicPartition> places,
@@ -359,8 +368,13 @@ public:
     // nobody else moves this position, or commits of this store fail.
     virtual void acquire(std::string_view group, std::string_view topic, std::int32_t partition,
                          StatusCallback done) = 0;
-    // May this node coordinate groups?  kNotLeader: another one does; kBusy: it will in a moment.
-    virtual Status coordinates() const = 0;
+    // These three fail with kNotLeader if another broker is in charge, and with kBusy while this
+    // one is loading.
+    // Succeeds if this broker is the controller and has applied all earlier commands.
+    virtual Status controls() const = 0;
+    virtual Status coordinates(std::string_view group) const = 0;
+    // Succeeds if group_after() finds all groups that a client needs from this broker for a list.
+    virtual Status lists_groups() const = 0;
     // Returns true while the group or some of its offsets are being deleted or reset.
     virtual bool has_running_operation(std::string_view group) const = 0;
 };

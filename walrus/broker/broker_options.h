@@ -52,8 +52,12 @@ struct ClusterBrokerOptions {
 
     // Runs the recompression of a batch on another thread.  If it is empty, the loop does that.
     std::function<void(std::function<void()>)> run_compression = {};
-    // This node begins or ends to coordinate groups: their members in memory are to be forgotten.
-    std::function<void()> coordinator_changed = {};
+    // If it is false, this broker never moves the groups to the coordinator logs as the controller.
+    // Tests thus keep the state that a cluster has between its upgrade and the move.
+    bool uses_group_logs = true;
+    // The groups of this coordinator log, or of all logs if it is 0, may have had another
+    // coordinator.  Their members in memory must be forgotten.
+    std::function<void(std::uint32_t log)> coordinator_changed = {};
     // It is called after new metadata has been applied, before any client hears of the change.
     std::function<void()> metadata_applied = {};
     // The node cannot go on; the process must end.

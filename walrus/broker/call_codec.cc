@@ -137,6 +137,34 @@ template <class Io>
 void fields(Io& io, Like<Io, TrafficAnswer>& answer) {
     io(answer.report);
 }
+template <class Io>
+void fields(Io& io, Like<Io, JoinTransactionCall>& call) {
+    io(call.transactional_id, call.producer, call.epoch, call.group, call.adds_group);
+}
+template <class Io>
+void fields(Io& io, Like<Io, GroupMarkerCall>& call) {
+    io(call.group, call.producer, call.began, call.commits);
+}
+template <class Io>
+void fields(Io& io, Like<Io, OffsetPageCall>& call) {
+    io(call.log, call.prefix, call.first_key);
+}
+template <class Io>
+void fields(Io& io, Like<Io, SlowestOffsetsCall>& call) {
+    io(call.log, call.applied_index, call.partitions);
+}
+template <class Io>
+void fields(Io& io, Like<Io, JoinTransactionAnswer>& answer) {
+    io(answer.error_code, answer.began);
+}
+template <class Io>
+void fields(Io& io, Like<Io, OffsetPageAnswer>& answer) {
+    io(answer.error, answer.entries, answer.next_key);
+}
+template <class Io>
+void fields(Io& io, Like<Io, SlowestOffsetsAnswer>& answer) {
+    io(answer.error, answer.positions);
+}
 
 namespace {
 
@@ -152,10 +180,13 @@ enum class AnswerKind : std::uint8_t {
     kQuorum,
     kPartitionEnds,
     kShareStates,
-    kTraffic
+    kTraffic,
+    kJoinTransaction,
+    kOffsetPage,
+    kSlowestOffsets
 };
 constexpr AnswerKind last_of(AnswerKind) {
-    return AnswerKind::kTraffic;
+    return AnswerKind::kSlowestOffsets;
 }
 
 template <class Answer>
@@ -241,6 +272,15 @@ std::string encode_answer(const ShareStatesAnswer& answer) {
 std::string encode_answer(const TrafficAnswer& answer) {
     return encode(AnswerKind::kTraffic, answer);
 }
+std::string encode_answer(const JoinTransactionAnswer& answer) {
+    return encode(AnswerKind::kJoinTransaction, answer);
+}
+std::string encode_answer(const OffsetPageAnswer& answer) {
+    return encode(AnswerKind::kOffsetPage, answer);
+}
+std::string encode_answer(const SlowestOffsetsAnswer& answer) {
+    return encode(AnswerKind::kSlowestOffsets, answer);
+}
 
 Result<AppendAnswer> decode_append_answer(std::string_view bytes) {
     return decode<AppendAnswer>(AnswerKind::kAppend, bytes);
@@ -271,6 +311,15 @@ Result<ShareStatesAnswer> decode_share_states_answer(std::string_view bytes) {
 }
 Result<TrafficAnswer> decode_traffic_answer(std::string_view bytes) {
     return decode<TrafficAnswer>(AnswerKind::kTraffic, bytes);
+}
+Result<JoinTransactionAnswer> decode_join_transaction_answer(std::string_view bytes) {
+    return decode<JoinTransactionAnswer>(AnswerKind::kJoinTransaction, bytes);
+}
+Result<OffsetPageAnswer> decode_offset_page_answer(std::string_view bytes) {
+    return decode<OffsetPageAnswer>(AnswerKind::kOffsetPage, bytes);
+}
+Result<SlowestOffsetsAnswer> decode_slowest_offsets_answer(std::string_view bytes) {
+    return decode<SlowestOffsetsAnswer>(AnswerKind::kSlowestOffsets, bytes);
 }
 
 }  // namespace broker

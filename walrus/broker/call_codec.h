@@ -147,9 +147,51 @@ struct TrafficCall {
     bool operator==(const TrafficCall&) const = default;
 };
 
+// The next four are served in groups/logs/group_calls.h.  They need Feature::kCoordinatorLogs.
+
+// Report the serial of the producer's open transaction if that has the group, and if you are the
+// transaction coordinator.
+struct JoinTransactionCall {
+    std::string transactional_id = {};
+    cluster::ProducerId producer = 0;
+    std::uint16_t epoch = 0;
+    std::string group = {};
+    bool adds_group = false;  // Begin a transaction if necessary, and add the group to it.
+
+    bool operator==(const JoinTransactionCall&) const = default;
+};
+// End the transaction's pending offsets, if you coordinate the group.  It gets the response of an
+// append.
+struct GroupMarkerCall {
+    std::string group = {};
+    cluster::ProducerId producer = 0;
+    cluster::Index began = 0;
+    bool commits = false;
+
+    bool operator==(const GroupMarkerCall&) const = default;
+};
+// Return some of the entries that begin with `prefix`, if you lead the log with this number.
+struct OffsetPageCall {
+    std::uint32_t log = 0;
+    std::string prefix = {};
+    std::string first_key = {};
+
+    bool operator==(const OffsetPageCall&) const = default;
+};
+// Once you have applied `applied_index`, report the lowest offsets that the log's groups have in
+// these partitions.
+struct SlowestOffsetsCall {
+    std::uint32_t log = 0;
+    cluster::Index applied_index = 0;
+    std::vector<cluster::TopicId> partitions = {};  // They ascend.
+
+    bool operator==(const SlowestOffsetsCall&) const = default;
+};
+
 using Call = std::variant<AppendCall, GetCall, ReadCall, MarkCall, AddPartitionsCall,
                           HighWatermarksCall, CutCall, UploadCall, MarkersCall, QuorumCall,
-                          PartitionEndsCall, ShareStatesCall, TrafficCall>;
+                          PartitionEndsCall, ShareStatesCall, TrafficCall, JoinTransactionCall,
+                          GroupMarkerCall, OffsetPageCall, SlowestOffsetsCall>;
 
 struct AppendAnswer {
     AppendOutcome outcome = AppendOutcome::kFailed;
@@ -192,6 +234,19 @@ struct ShareStatesAnswer {
 struct TrafficAnswer {
     std::string report = {};
 };
+struct JoinTransactionAnswer {
+    std::uint16_t error_code = 0;  // It is one of Kafka's.
+    cluster::Index began = 0;
+};
+struct OffsetPageAnswer {
+    std::optional<Error> error = {};
+    std::map<std::string, std::string> entries = {};
+    std::string next_key = {};  // It is empty after the last page.
+};
+struct SlowestOffsetsAnswer {
+    std::optional<Error> error = {};
+    std::map<cluster::TopicId, Offset> positions = {};
+};
 
 std::string encode_call(const Call& call);
 Result<Call> decode_call(std::string_view bytes);
@@ -206,6 +261,9 @@ std::string encode_answer(const QuorumAnswer& answer);
 std::string encode_answer(const PartitionEndsAnswer& answer);
 std::string encode_answer(const ShareStatesAnswer& answer);
 std::string encode_answer(const TrafficAnswer& answer);
+std::string encode_answer(const JoinTransactionAnswer& answer);
+std::string encode_answer(const OffsetPageAnswer& answer);
+std::string encode_answer(const SlowestOffsetsAnswer& answer);
 // kCorruption, kUnsupported: what came is no such answer.
 Result<AppendAnswer> decode_append_answer(std::string_view bytes);
 Result<GetAnswer> decode_get_answer(std::string_view bytes);
@@ -217,5 +275,8 @@ Result<QuorumAnswer> decode_quorum_answer(std::string_view bytes);
 Result<PartitionEndsAnswer> decode_partition_ends_answer(std::string_view bytes);
 Result<ShareStatesAnswer> decode_share_states_answer(std::string_view bytes);
 Result<TrafficAnswer> decode_traffic_answer(std::string_view bytes);
+Result<JoinTransactionAnswer> decode_join_transaction_answer(std::string_view bytes);
+Result<OffsetPageAnswer> decode_offset_page_answer(std::string_view bytes);
+Result<SlowestOffsetsAnswer> decode_slowest_offsets_answer(std::string_view bytes);
 
 }  // namespace walrus::broker

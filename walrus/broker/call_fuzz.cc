@@ -16,8 +16,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     if (const auto answer = decode_share_states_answer(input);
         answer && encode_answer(*answer) != input)
         std::abort();
-    if (const auto batch = decode_coordinator_batch(input); batch && encode(*batch) != input)
+    if (const auto answer = decode_offset_page_answer(input);
+        answer && encode_answer(*answer) != input)
         std::abort();
+    CoordinatorState log;
+    if (log.replay(input, {}) && !load_from_of(input, {})) std::abort();
     if (const auto answer = decode_read_answer(input); answer && encode_answer(*answer) != input)
         std::abort();
     return 0;

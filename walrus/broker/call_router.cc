@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "walrus/broker/groups/logs/group_calls.h"
 #include "walrus/broker/partition/end_reader.h"
 #include "walrus/broker/remote/remote_storage.h"
 #include "walrus/broker/share/state_service.h"
@@ -30,7 +31,14 @@ void CallRouter::route(std::string_view request, const Respond& done) {
     const Result<Call> call = decode_call(request);
     // The kind of the request is unknown, so the error goes into the response of an append.
     if (!call) return done(encode_answer(AppendAnswer{.error = call.error()}));
-    std::visit([&](const auto& body) { answer(body, done); }, *call);
+    std::visit(
+        [&](const auto& body) {
+            if constexpr (requires { serve(core_, body, done); })
+                serve(core_, body, done);
+            else
+                answer(body, done);
+        },
+        *call);
 }
 
 void CallRouter::answer(const AppendCall& call, const Respond& done) {

@@ -5,6 +5,9 @@
 #include <utility>
 
 #include "walrus/broker/coordinator/coordinator_runtime.h"
+#include "walrus/broker/groups/logs/group_mover.h"
+#include "walrus/broker/groups/logs/log_offsets.h"
+#include "walrus/broker/groups/logs/read_floors.h"
 #include "walrus/broker/groups/offsets_feed.h"
 #include "walrus/broker/notes.h"
 #include "walrus/broker/partition/end_reader.h"
@@ -16,7 +19,9 @@
 #include "walrus/broker/share/state_service.h"
 #include "walrus/broker/topics/topic_admin.h"
 #include "walrus/broker/topics/topic_names.h"
+#include "walrus/cluster/metadata/group_logs.h"
 #include "walrus/cluster/metadata/racks.h"
+#include "walrus/cluster/metadata/share_state.h"
 #include "walrus/cluster/metadata/topics/partition_config.h"
 #include "walrus/records/batch_check.h"
 #include "walrus/records/record_batch.h"
@@ -83,11 +88,15 @@ ClusterBroker::ClusterBroker(ClusterBrokerOptions options, net::Loop& loop,
       trims_(core_),
       records_(core_, offsets_, [this](cluster::TopicId id) { return find_partition(id); }) {
     core_.trims = &trims_;
-    coordinators_ = std::make_unique<CoordinatorRuntime>(
-        core_, [this](std::string_view key, std::string_view value) {
-            return is_obsolete_share_entry(value, core_.state().note(key));
-        });
+    core_.transactions = &transactions_;
+    coordinators_ = std::make_unique<CoordinatorRuntime>(core_, coordinator_hooks());
     core_.coordinators = coordinators_.get();
+    log_offsets_ = std::make_unique<LogOffsets>(core_);
+    core_.log_offsets = log_offsets_.get();
+    group_mover_ = std::make_unique<GroupMover>(core_);
+    core_.group_mover = group_mover_.get();
+    read_floors_ = std::make_unique<ReadFloors>(core_);
+    core_.read_floors = read_floors_.get();
     share_states_ = std::make_unique<ShareStateClient>(core_);
     core_.share_states = share_states_.get();
     topic_admin_ = std::make_unique<TopicAdmin>(core_, [this] { return topics_.size(); });
@@ -103,7 +112,30 @@ ClusterBroker::ClusterBroker(ClusterBrokerOptions options, net::Loop& loop,
 
 ClusterBroker::~ClusterBroker() = default;
 
+CoordinatorHooks ClusterBroker::coordinator_hooks() {
+    return {.is_obsolete =
+                [this](std::string_view key, std::string_view value) {
+                    return key.starts_with(cluster::kShareStateNotes)
+                               ? is_obsolete_share_entry(value, core_.state().note(key))
+                               : log_offsets_->is_obsolete(key);
+                },
+            .leadership_changed = [this](std::uint32_t log) { offsets_.leadership_changed(log); },
+            .entry_changed = [this](std::uint32_t log, std::string_view key,
+                                    int growth) { log_offsets_->entry_changed(log, key, growth); },
+            .loaded =
+                [this](std::uint32_t log) {
+                    if (core_.has_group_logs) share_groups_->coordinator().forget_members(log);
+                    group_mover_->wake();
+                },
+            .unloaded =
+                [this](std::uint32_t log) {
+                    log_offsets_->unloaded(log);
+                    if (core_.has_group_logs) forget_members(log);
+                }};
+}
+
 void ClusterBroker::start() {
+    core_.has_group_logs = cluster::has_group_logs(core_.state().data());
     member::ClusterMember& member = *core_.cluster_member;
     member.set_watcher(*this);
     shards_.push_back(std::make_unique<ShardClient>(core_, transactions_));
@@ -132,6 +164,7 @@ void ClusterBroker::close() {
     share_groups_->sessions().close();
     share_states_->close();
     coordinators_->close();
+    group_mover_->close();
     transactions_.reset();
     proposer_.close();
     topic_admin_->close();
@@ -169,6 +202,7 @@ void ClusterBroker::topic_changed(cluster::TopicId id) {
     if (found != partitions_.end()) {
         found->second->changed();
         if (topic == nullptr) remove_partition(id);
+        if (topic == nullptr) coordinators_->delete_obsolete_soon();
         main_shard().topic_changed(id);
     } else if (topic != nullptr) {
         add_partition(*topic);
@@ -178,6 +212,7 @@ void ClusterBroker::topic_changed(cluster::TopicId id) {
     if (is_first || topic == nullptr) topic_admin_->update(id);
     if (topic != nullptr) reassignments_.update(*topic);
     if (topic != nullptr) transactions_.partition_changed(*topic);
+    read_floors_->partition_changed(id);
     records_.topic_changed(id);
     if (topic != nullptr && remote_storage_ != nullptr) remote_storage_->partition_changed(*topic);
     share_groups_->sessions().topic_changed(id);
@@ -237,17 +272,37 @@ void ClusterBroker::readable(const cluster::SegmentKey& key) {
 
 void ClusterBroker::metadata_applied() {
     if (core_.options.metadata_applied) core_.options.metadata_applied();
+    follow_group_logs();
     share_groups_->metadata_applied();
     topic_admin_->metadata_applied();
+}
+
+void ClusterBroker::follow_group_logs() {
+    if (core_.is_closed) return;
+    if (!core_.has_group_logs && cluster::has_group_logs(core_.state().data())) {
+        core_.has_group_logs = true;
+        forget_members(kAllLogs);
+        offsets_.groups_moved();
+        // The handover has ended the transaction coordinator's epoch, if there was one.
+        if (core_.state().note(kTransactionReignNote).version ==
+            core_.state().note(cluster::kGroupLogsNote).version)
+            transactions_.reset();
+    }
+    group_mover_->wake();
+}
+
+void ClusterBroker::forget_members(std::uint32_t log) {
+    share_groups_->coordinator().forget_members(log);
+    if (core_.options.coordinator_changed) core_.options.coordinator_changed(log);
 }
 
 void ClusterBroker::controller_changed() {
     if (core_.is_closed) return;
     if (remote_storage_ != nullptr) remote_storage_->controller_changed();
     offsets_.controller_changed();
-    share_groups_->coordinator().controller_changed();
     transactions_.reset();
-    if (core_.options.coordinator_changed) core_.options.coordinator_changed();
+    if (!core_.has_group_logs) forget_members(kAllLogs);
+    group_mover_->wake();
 }
 
 void ClusterBroker::failed(const Error& error) {

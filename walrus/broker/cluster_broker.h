@@ -2,7 +2,7 @@
 //
 //   Kafka's clients -> Broker, Partition: this node's partitions if it leads them, else kNotLeader
 //   text clients    -> RecordService: any topic, sent on to the node that leads it
-//   groups          -> OffsetStore: cursors of the metadata log
+//   groups          -> OffsetStore: entries of the coordinator logs
 //
 // A partition is a topic of the cluster (topic_names.h), its epochs are the numbers of its
 // segments. What topics' configs mean here: cluster_configs.h.
@@ -25,6 +25,7 @@
 #include "walrus/broker/call_router.h"
 #include "walrus/broker/cluster_notebook.h"
 #include "walrus/broker/core.h"
+#include "walrus/broker/groups/logs/group_router.h"
 #include "walrus/broker/groups/offsets.h"
 #include "walrus/broker/leader_probe.h"
 #include "walrus/broker/partition/partition_trim.h"
@@ -38,6 +39,7 @@
 
 namespace walrus::broker {
 
+struct CoordinatorHooks;
 class ShardBroker;
 class TopicAdmin;
 
@@ -92,6 +94,7 @@ public:
     std::vector<BrokerCounters> shard_counters() const override;
     void new_producer_id(std::function<void(Result<std::int64_t>)> done) override;
     TransactionCoordinator* transactions() override { return &transactions_; }
+    GroupRouter& group_router() override { return group_router_; }
     Notebook* notebook() override { return &notebook_; }
     ShareGroups* share_groups() override { return share_groups_.get(); }
     void assign(const TopicPartition& place, std::vector<BrokerId> nodes,
@@ -131,6 +134,11 @@ private:
 
         void put(std::size_t index, ClusterPartitionView* partition);
     };
+    CoordinatorHooks coordinator_hooks();
+    // Notices that the groups have moved to the coordinator logs, and lets the move continue.
+    void follow_group_logs();
+    // Forgets the members of the groups of a coordinator log, or of kAllLogs.
+    void forget_members(std::uint32_t log);
     bool went_lately(cluster::NodeId node) const;
     // Updates down_since_ms_, now and periodically.
     void time_down_brokers();
@@ -161,6 +169,10 @@ private:
     ClusterRecords records_;
     CallRouter calls_{core_, records_, [this](cluster::TopicId id) { return find_partition(id); }};
     std::unique_ptr<CoordinatorRuntime> coordinators_;
+    std::unique_ptr<LogOffsets> log_offsets_;
+    std::unique_ptr<GroupMover> group_mover_;
+    std::unique_ptr<ReadFloors> read_floors_;
+    GroupRouter group_router_{core_};
     std::unique_ptr<ShareStateClient> share_states_;
     std::unique_ptr<RemoteStorage> remote_storage_;
     std::unique_ptr<ShareGroups> share_groups_;

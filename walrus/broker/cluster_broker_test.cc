@@ -155,7 +155,7 @@ TEST_F(ClusterBrokerTest, EveryNodeNamesAllNodesAndTheController) {
         EXPECT_EQ(cluster.cluster_id, world_[1].cluster().cluster_id);
         EXPECT_EQ(cluster.metadata->voters.size(), 3u);
         EXPECT_GT(cluster.metadata->term, 0u);
-        EXPECT_EQ(world_[id].offsets().coordinates().has_value(), id == controller);
+        EXPECT_EQ(world_[id].offsets().controls().has_value(), id == controller);
     }
 }
 
@@ -656,21 +656,21 @@ TEST_F(ClusterBrokerTest, APutThatNoLeaderTookSaysThatNothingWasAppended) {
 TEST_F(ClusterBrokerTest, OffsetsOfGroupsSurviveTheirCoordinator) {
     make(3, {.name = "t", .partitions = 2});
     for (int i = 0; i < 9; ++i) ASSERT_TRUE(world_.put(1, "t", "x"));
-    const cluster::NodeId coordinator = world_.controller();
-    ASSERT_TRUE(world_.commit(coordinator, "g", "t", 3));
-    ASSERT_TRUE(world_.commit(coordinator, "g", "t", 7));
-    ASSERT_TRUE(world_.commit(coordinator, "other", "t", 1));
+    const cluster::NodeId coordinator = world_.coordinator("g");
+    ASSERT_TRUE(world_.commit("g", "t", 3));
+    ASSERT_TRUE(world_.commit("g", "t", 7));
+    ASSERT_TRUE(world_.commit("other", "t", 1));
     EXPECT_EQ(world_[coordinator].offsets().committed("g", "t", 0)->offset, Offset{7});
     world_.kill(coordinator);
-    const cluster::NodeId next = world_.controller();
+    const cluster::NodeId next = world_.coordinator("g");
     ASSERT_NE(next, coordinator);
     OffsetStore& offsets = world_[next].offsets();
     EXPECT_EQ(offsets.committed("g", "t", 0)->offset, Offset{7});
     EXPECT_EQ(offsets.committed("g", "t", 1), std::nullopt);
     EXPECT_EQ(offsets.of_group("g").size(), 1u);
-    EXPECT_EQ(offsets.groups(), (std::vector<std::string>{"g", "other"}));
-    ASSERT_TRUE(world_.commit(next, "g", "t", 8));
-    ASSERT_TRUE(world_.commit(next, "g", "t", 2)) << "a group may go back";
+    EXPECT_EQ(world_.offsets("other").committed("other", "t", 0)->offset, Offset{1});
+    ASSERT_TRUE(world_.commit("g", "t", 8));
+    ASSERT_TRUE(world_.commit("g", "t", 2)) << "a group may go back";
     EXPECT_EQ(offsets.committed("g", "t", 0)->offset, Offset{2});
     const CommittedOffset said{Offset{~0ULL}, 4, "mine", 5};
     std::optional<Status> done;
@@ -682,13 +682,13 @@ TEST_F(ClusterBrokerTest, OffsetsOfGroupsSurviveTheirCoordinator) {
     EXPECT_EQ(committed.leader_epoch, 4);
     EXPECT_EQ(committed.metadata, "mine");
     EXPECT_EQ(committed.commit_time_ms, 5u);
-    EXPECT_EQ(world_.commit(next, "g", "nope", 2).error().code, Errc::kNotFound);
+    EXPECT_EQ(world_.commit("g", "nope", 2).error().code, Errc::kNotFound);
 }
 
 TEST_F(ClusterBrokerTest, AForgottenGroupIsGone) {
     make();
-    const cluster::NodeId coordinator = world_.controller();
-    ASSERT_TRUE(world_.commit(coordinator, "g", "t", 0));
+    const cluster::NodeId coordinator = world_.coordinator("g");
+    ASSERT_TRUE(world_.commit("g", "t", 0));
     std::optional<Status> done;
     world_[coordinator].offsets().forget_group("g", [&](Status status) { done = status; });
     ASSERT_TRUE(world_.run_until([&] { return done.has_value(); }));
@@ -698,7 +698,7 @@ TEST_F(ClusterBrokerTest, AForgottenGroupIsGone) {
 
 TEST_F(ClusterBrokerTest, AGroupCannotBeLoadedWhileItIsBeingDeleted) {
     make();
-    auto& store = world_[world_.controller()].offsets();
+    auto& store = world_[world_.coordinator("g")].offsets();
     store.keep_group("g", "with members", [](const Status&) {});
     ASSERT_TRUE(world_.run_until([&] { return !store.kept_group("g").empty(); }));
     store.keep_group("g", "without members", [](const Status&) {});
@@ -712,18 +712,18 @@ TEST_F(ClusterBrokerTest, AGroupCannotBeLoadedWhileItIsBeingDeleted) {
 
 TEST_F(ClusterBrokerTest, DeletingATopicDeletesItsCommittedOffsets) {
     make(1);
-    ASSERT_TRUE(world_.commit(world_.controller(), "g", "t", 0));
+    ASSERT_TRUE(world_.commit("g", "t", 0));
     ASSERT_TRUE(world_[1].offsets().committed("g", "t", 0));
     ASSERT_TRUE(world_.drop(1, "t"));
     ASSERT_TRUE(world_.create(1, {.name = "t"}));
     EXPECT_FALSE(world_[1].offsets().committed("g", "t", 0));
 }
 
-TEST_F(ClusterBrokerTest, ManyCommitsShareProposals) {
+TEST_F(ClusterBrokerTest, CommitsAddNothingToTheMetadataLog) {
     make();
     for (int i = 0; i < 100; ++i) ASSERT_TRUE(world_.put(1, "t", "x"));
-    const cluster::NodeId coordinator = world_.controller();
-    ASSERT_TRUE(world_.commit(coordinator, "g", "t", 0));
+    const cluster::NodeId coordinator = world_.coordinator("g");
+    ASSERT_TRUE(world_.commit("g", "t", 0));
     const auto before = world_.member(coordinator).metadata_facts().applied_index;
     int done = 0;
     for (std::uint64_t i = 1; i <= 100; ++i) {
@@ -736,14 +736,14 @@ TEST_F(ClusterBrokerTest, ManyCommitsShareProposals) {
         });
     }
     ASSERT_TRUE(world_.run_until([&] { return done == 100; }));
-    EXPECT_LE(world_.member(coordinator).metadata_facts().applied_index, before + 5);
+    EXPECT_EQ(world_.member(coordinator).metadata_facts().applied_index, before);
     EXPECT_EQ(world_[coordinator].offsets().committed("g", "t", 0)->offset, Offset{100});
 }
 
 // The first one takes the cursor, and the others must not pass it meanwhile.
 TEST_F(ClusterBrokerTest, TheLastOfCommitsThatComeTogetherCounts) {
     make();
-    const cluster::NodeId coordinator = world_.controller();
+    const cluster::NodeId coordinator = world_.coordinator("g");
     int done = 0;
     for (const std::uint64_t offset : {9, 8, 7}) {
         world_[coordinator].offsets().commit("g", {{"t", 0, {.offset = Offset{offset}}}},

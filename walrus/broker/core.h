@@ -26,8 +26,11 @@
 namespace walrus::broker {
 
 class CoordinatorRuntime;
+class GroupMover;
 class GroupOperations;
 class ImplicitAdds;
+class LogOffsets;
+class ReadFloors;
 class ReadLeases;
 class RemoteReader;
 class RemoteStorage;
@@ -146,7 +149,13 @@ struct MainCore : Core {
     std::vector<ShardClient*> shards = {};        // The first is the main shard.
     TrimQueue* trims = nullptr;
     GroupOperations* group_operations = nullptr;
+    TransactionCoordinator* transactions = nullptr;
     CoordinatorRuntime* coordinators = nullptr;
+    LogOffsets* log_offsets = nullptr;
+    GroupMover* group_mover = nullptr;
+    ReadFloors* read_floors = nullptr;
+    // This broker has seen cluster::kGroupLogsNote, and has stopped coordinating as the controller.
+    bool has_group_logs = false;
     ShareStateClient* share_states = nullptr;
     RemoteStorage* remote_storage = nullptr;  // It is null without an object store.
 
@@ -160,6 +169,14 @@ inline cluster::CommitNote note_of(const CommittedOffset& committed) {
     return {.leader_epoch = static_cast<std::uint32_t>(committed.leader_epoch),
             .commit_time_ms = committed.commit_time_ms,
             .metadata = committed.metadata};
+}
+
+inline CommittedOffset committed_of(const cluster::Cursor& cursor) {
+    return {.offset = cursor.offset,
+            .leader_epoch = static_cast<std::int32_t>(cursor.note.leader_epoch),
+            .metadata = cursor.note.metadata,
+            .commit_time_ms = cursor.note.commit_time_ms,
+            .expire_time_ms = cursor.expire_time_ms};
 }
 
 }  // namespace walrus::broker

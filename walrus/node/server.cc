@@ -382,8 +382,8 @@ StorageParts NodeServer::storage_parts() {
                                        : default_shards(other_loops + 1, memory_.size().bytes);
     parts.shard_loops.resize(parts.shards > 1 ? std::min(parts.shards, other_loops) : 0);
     set_advertised_addresses(ports_, listeners_, parts);
-    parts.coordinator_changed = [this] {
-        if (kafka_ != nullptr) kafka_->groups().forget_members();
+    parts.coordinator_changed = [this](std::uint32_t log) {
+        if (kafka_ != nullptr) kafka_->groups().forget_members(log);
     };
     // The other loops see changed ACLs, users and quotas only after the main loop has read them.
     parts.metadata_applied = [this] {

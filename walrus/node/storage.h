@@ -33,9 +33,9 @@ struct StorageParts {
     std::string kafka_address = {};
     std::uint16_t kafka_port = 0;
     net::ClusterSecretPtr cluster_secret = {};  // It is null if the peers need none.
-    // This node begins or ends to coordinate groups.
-    std::function<void()> coordinator_changed = {};
-    std::function<void()> metadata_applied = {};  // As in ClusterBrokerOptions.
+    // These two are those of ClusterBrokerOptions.
+    std::function<void(std::uint32_t log)> coordinator_changed = {};
+    std::function<void()> metadata_applied = {};
     // The process must end.
     std::function<void(const Error&)> failed = {};
     // Opening ends, without a storage, where the disk would be touched.

@@ -135,7 +135,7 @@ TEST_F(CompactionTest, ConsumedRecordsOfACompactedTopicAreNotReclaimed) {
     compact();
     append("t", {"b=1"});
     world_.member(world_.leader("t")).roll_over(topic().id);
-    ASSERT_TRUE(world_.commit(world_.controller(), "group", "t", 2));
+    ASSERT_TRUE(world_.commit("group", "t", 2));
     world_.run_for(30'000);
     EXPECT_EQ(committed("t"), (Texts{"a=1", "b=1"}));
 }

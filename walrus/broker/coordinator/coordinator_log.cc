@@ -13,7 +13,7 @@
 namespace walrus::broker {
 namespace {
 
-constexpr std::size_t kMaxWaitingCoordinatorOperations = 1'024;
+constexpr std::size_t kMaxWaitingCoordinatorOperations = 32'768;
 constexpr std::uint64_t kCoordinatorReplayBytes = 256 << 10;
 constexpr std::uint64_t kCoordinatorConfirmRetryMs = 10;
 constexpr std::uint64_t kCoordinatorReadRetryMs = 100;
@@ -48,15 +48,26 @@ void CoordinatorLog::confirm(std::function<void(std::optional<Offset>)> done) {
 
 void CoordinatorLog::close(const Error& error) {
     scope_.cancel();
+    unload();
+    fail_operations(error);
+}
+
+void CoordinatorLog::unload() {
+    const bool had_state = std::exchange(is_loaded_, false) || !state_.entries().empty();
+    state_ = CoordinatorState(listener_.entry_changed);
+    if (had_state && !core_.is_closed) listener_.unloaded();
+}
+
+void CoordinatorLog::fail_operations(const Error& error) {
+    const std::deque<Waiting> waiting = std::exchange(waiting_, {});
     for (const StatusCallback& done : std::exchange(round_, {})) done(error);
-    for (const Waiting& each : std::exchange(waiting_, {})) each.done(error);
+    for (const Waiting& each : waiting) each.done(error);
 }
 
 // --- loading ---
 
 void CoordinatorLog::load() {
-    is_loaded_ = false;
-    state_ = {};
+    unload();
     confirm([this](std::optional<Offset> end) {
         if (!end) return core_.later(scope_.guard([this] { load(); }), kCoordinatorConfirmRetryMs);
         end_ = *end;
@@ -69,12 +80,9 @@ void CoordinatorLog::find_snapshot() {
     if (last == end_ || next_stored_offset(*core_.topic(id_), last) != last) return replay_from({});
     read_batches(core_, {id_, last, 1, weak_from_this()},
                  scope_.guard([this, last](const Result<Batches>& batches) {
-                     const auto batch = batches
-                                            ? decode_coordinator_batch(batches->front().data.text())
-                                            : batches.error();
-                     if (!batch) return retry_loading(batch.error());
-                     if (batch->offset == last) durable_load_from_ = batch->load_from;
-                     replay_from(batch->offset == last ? batch->load_from : Offset());
+                     const auto from = batches ? load_from_of(batches->front().data.text(), last)
+                                               : batches.error();
+                     from ? replay_from(from->value_or(Offset())) : retry_loading(from.error());
                  }));
 }
 
@@ -82,15 +90,15 @@ void CoordinatorLog::replay_from(Offset from) {
     from = next_stored_offset(*core_.topic(id_), from);
     if (from >= end_) {
         is_loaded_ = true;
-        return schedule_round();
+        schedule_round();
+        return listener_.loaded();
     }
     const auto on_read = [this](const Result<Batches>& batches) {
         if (!batches) return retry_loading(batches.error());
         for (const member::ReadBatch& stored : *batches) {
             if (stored.offset >= end_) break;
-            const Result<CoordinatorBatch> batch = decode_coordinator_batch(stored.data.text());
-            if (!batch) return retry_loading(batch.error());
-            state_.replay(*batch, stored.offset);
+            const Status replayed = state_.replay(stored.data.text(), stored.offset);
+            if (!replayed) return retry_loading(replayed.error());
         }
         const Offset next = batches->back().offset + batches->back().records;
         core_.later(scope_.guard([this, next] { replay_from(next); }));
@@ -132,49 +140,61 @@ void CoordinatorLog::run_round() {
         waiting_.front().operation(state_);
         round_.push_back(std::move(waiting_.front().done));
     }
-    if (const std::optional<CoordinatorBatch> batch = state_.take_batch(end_))
-        return append(encode(*batch), batch->load_from,
-                      core_.loop.now_ms() + core_.options.call_timeout_ms);
-    confirm([this](std::optional<Offset> end) {
+    for (std::string& record : state_.take_records(end_)) records_.emplace_back(std::move(record));
+    const std::uint64_t deadline_ms = core_.loop.now_ms() + core_.options.call_timeout_ms;
+    records_.empty() ? confirm_round(deadline_ms) : append(0, deadline_ms);
+}
+
+void CoordinatorLog::confirm_round(std::uint64_t deadline_ms) {
+    confirm([this, deadline_ms](std::optional<Offset> end) {
+        if (!end && core_.loop.now_ms() < deadline_ms)
+            return core_.later(scope_.guard([this, deadline_ms] { confirm_round(deadline_ms); }),
+                               kCoordinatorAppendRetryMs);
         end_round(end == end_ ? Status() : log_has_another_leader());
     });
 }
 
-void CoordinatorLog::append(const std::string& bytes, Offset load_from, std::uint64_t deadline_ms) {
-    auto on_appended = [this, bytes, load_from, deadline_ms](const cluster::AppendDone& done) {
+void CoordinatorLog::append(std::size_t index, std::uint64_t deadline_ms) {
+    auto on_appended = [this, index, deadline_ms](const cluster::AppendDone& done) {
         if (done.outcome == cluster::AppendOutcome::kBusy && core_.loop.now_ms() < deadline_ms)
-            return core_.later(scope_.guard([this, bytes, load_from, deadline_ms] {
-                append(bytes, load_from, deadline_ms);
-            }),
-                               kCoordinatorAppendRetryMs);
+            return core_.later(
+                scope_.guard([this, index, deadline_ms] { append(index, deadline_ms); }),
+                kCoordinatorAppendRetryMs);
         if (done.outcome != cluster::AppendOutcome::kCommitted)
             return end_round(Error{Errc::kTimeout, "the coordinator log has not stored the batch"});
         if (done.offset != end_) return end_round(log_has_another_leader());
         end_ = end_ + 1;
-        durable_load_from_ = load_from;
+        if (index + 1 < records_.size())
+            return append(index + 1, core_.loop.now_ms() + core_.options.call_timeout_ms);
+        state_.commit();
         end_round({});
     };
     core_.shard_of(id_).request<cluster::AppendDone>(
         scope_.guard(std::move(on_appended)),
-        [id = id_, bytes](ShardBroker& shard, const auto& reply) {
+        [id = id_, record = records_[index]](ShardBroker& shard, const auto& reply) {
             if (shard.core().topic(id) == nullptr)
                 return reply(cluster::AppendDone{.outcome = cluster::AppendOutcome::kNotLeader});
-            shard.core().member->append(id, {.records = 1, .data = Payload(std::string(bytes))},
+            shard.core().member->append(id, {.records = 1, .data = record},
                                         [reply](const cluster::AppendDone& done) { reply(done); });
         });
 }
 
 void CoordinatorLog::end_round(const Status& status) {
-    const std::vector<StatusCallback> round = std::exchange(round_, {});
     has_round_ = false;
-    status ? schedule_round() : load();
-    for (const StatusCallback& done : round) done(status);
+    records_.clear();
+    if (!status) {
+        unload();
+        core_.later(scope_.guard([this] { load(); }));
+        return fail_operations(status.error());
+    }
+    schedule_round();
+    for (const StatusCallback& done : std::exchange(round_, {})) done(status);
 }
 
 void CoordinatorLog::drop_replaced_segments() {
     const cluster::Topic& partition = *core_.topic(id_);
     const cluster::Segment* const first_kept =
-        cluster::segment_containing(partition, durable_load_from_);
+        cluster::segment_containing(partition, state_.load_from());
     if (first_kept == nullptr || first_kept == &partition.first() ||
         std::exchange(is_dropping_, true))
         return;

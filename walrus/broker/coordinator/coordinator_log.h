@@ -26,18 +26,27 @@ using CoordinatorOperation = std::function<void(CoordinatorState&)>;
 // Used on the main loop.  `core` must outlive it.
 class CoordinatorLog : public std::enable_shared_from_this<CoordinatorLog> {
 public:
-    CoordinatorLog(MainCore& core, cluster::TopicId id) : core_(core), id_(id) {}
+    // See CoordinatorHooks.
+    struct Listener {
+        CoordinatorState::Observer entry_changed;
+        std::function<void()> loaded;
+        std::function<void()> unloaded;
+    };
+
+    CoordinatorLog(MainCore& core, cluster::TopicId id, Listener listener)
+        : core_(core), id_(id), listener_(std::move(listener)) {}
 
     // Starts loading, and repeats that until it succeeds.  Operations wait meanwhile.
     void load();
     // Runs the operation after the earlier ones.  When `done` reports success, its changes and all
     // that it has read are durable and current.  kBusy: too many operations wait, and this one did
-    // not run.  After any other error, its changes may still be stored.
+    // not run.  After any other error, its changes may still be stored, and all operations that
+    // were waiting then fail too.
     void submit(CoordinatorOperation operation, StatusCallback done);
     // Fails all operations.  The log must not be used afterwards.
     void close(const Error& error);
 
-    // Returns null while the log is loading.  The state may be outdated or not durable.
+    // Returns null while the log is loading.  The state is outdated if this broker was deposed.
     const CoordinatorState* state() const { return is_loaded_ ? &state_ : nullptr; }
     // Proposes to delete the segments that the last snapshot has replaced.
     void drop_replaced_segments();
@@ -59,19 +68,26 @@ private:
     // Schedules a round, unless one is scheduled or running, or there is nothing to do.
     void schedule_round();
     void run_round();
-    // Appends the round's batch.  It tries again until `deadline_ms` while a segment rolls over.
-    void append(const std::string& bytes, Offset load_from, std::uint64_t deadline_ms);
+    // These two try again until `deadline_ms` while a segment rolls over.
+    // Appends the round's records from `index` on.
+    void append(std::size_t index, std::uint64_t deadline_ms);
+    // Ends a round that has changed nothing.
+    void confirm_round(std::uint64_t deadline_ms);
     // Responds to the round's operations.  After an error, it loads the state again.
     void end_round(const Status& status);
+    void unload();
+    // Fails the round's operations and those that wait, which were decided on the discarded state.
+    void fail_operations(const Error& error);
 
     MainCore& core_;
     const cluster::TopicId id_;
+    const Listener listener_;
     CoordinatorState state_;
     bool is_loaded_ = false;
-    Offset end_;                // The state reflects exactly the batches before this offset.
-    Offset durable_load_from_;  // The `load_from` of the last batch that is known to be committed.
+    Offset end_;  // The offset of the next record.
     std::deque<Waiting> waiting_;
     std::vector<StatusCallback> round_;
+    std::vector<Payload> records_;  // Those of the round.
     bool has_round_ = false;
     bool is_dropping_ = false;
     net::Seldom log_limiter_;

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "walrus/base/text.h"
 #include "walrus/cluster/metadata/coordinator_logs.h"
 #include "walrus/cluster/metadata/placement.h"
 #include "walrus/cluster/metadata/topics/partition_config.h"
@@ -15,32 +16,34 @@ namespace {
 constexpr std::uint64_t kCoordinatorRuntimeTickMs = 1'000;
 // One tick examines this many entries of all logs together.
 constexpr std::size_t kObsoleteChecksPerTick = 2'000;
+constexpr std::uint64_t kObsoleteHurryPauseMs = 20;
 
 }  // namespace
 
+const cluster::Topic* CoordinatorRuntime::partition(std::uint32_t log) const {
+    return core_.is_closed ? nullptr : core_.state().find_topic(cluster::coordinator_log_name(log));
+}
+
 const cluster::Topic* CoordinatorRuntime::log_of(std::string_view group) const {
-    if (core_.is_closed) return nullptr;
-    return core_.state().find_topic(
-        cluster::coordinator_log_name(cluster::coordinator_log_number(group)));
+    return partition(cluster::coordinator_log_number(group));
+}
+
+cluster::NodeId CoordinatorRuntime::find_leader(std::uint32_t log) {
+    if (const cluster::Topic* const found = partition(log)) return core_.leader_of(*found);
+    if (!core_.is_closed) configure(log, cluster::coordinator_target_factor(1));
+    return cluster::kNobody;
 }
 
 const cluster::Topic* CoordinatorRuntime::writable_log(std::string_view group,
                                                        std::uint32_t replication_factor) {
     if (core_.is_closed || !core_.state().has(cluster::Feature::kCoordinatorLogs)) return nullptr;
     const cluster::Topic* const log = log_of(group);
-    const cluster::DiskReports disks = core_.cluster_member->health().conditions().disks;
     const std::uint32_t needed = cluster::coordinator_target_factor(replication_factor);
     if (log == nullptr || cluster::target_factor(log->config) < needed) {
-        // The first batch may need a new WAL, which must not take the reserve of a disk.
-        if (!disks.is_any_low()) configure(cluster::coordinator_log_number(group), needed);
+        configure(cluster::coordinator_log_number(group), needed);
         return nullptr;
     }
-    const auto is_full = [&](const cluster::ReplicaId& replica) {
-        return disks.is_full(replica.node, log->id);
-    };
-    const bool has_space =
-        !disks.is_any_full() || std::ranges::none_of(log->last().replicas, is_full);
-    return has_space && core_.leader_of(*log) != cluster::kNobody ? log : nullptr;
+    return core_.leader_of(*log) != cluster::kNobody ? log : nullptr;
 }
 
 void CoordinatorRuntime::configure(std::uint32_t number, std::uint32_t target_factor) {
@@ -69,70 +72,121 @@ void CoordinatorRuntime::configure(std::uint32_t number, std::uint32_t target_fa
     }));
 }
 
-void CoordinatorRuntime::submit(cluster::TopicId log, CoordinatorOperation operation,
+const CoordinatorState* CoordinatorRuntime::state(std::uint32_t log) const {
+    return leads(log) ? led_[log].log->state() : nullptr;
+}
+
+void CoordinatorRuntime::submit(std::uint32_t log, CoordinatorOperation operation,
                                 StatusCallback done) {
-    const auto found = led_.find(log);
-    if (found == led_.end())
+    if (log >= led_.size() || !leads(log))
         return done(Error{Errc::kNotLeader, "this broker does not lead the coordinator log"});
-    found->second.log->submit(std::move(operation), std::move(done));
+    led_[log].log->submit(std::move(operation), std::move(done));
+}
+
+std::uint32_t CoordinatorRuntime::number_of(cluster::TopicId partition) const {
+    const cluster::Topic* const log = core_.topic(partition);
+    if (log == nullptr || !cluster::is_coordinator_log(*log)) return 0;
+    const std::uint64_t number =
+        leading_number(std::string_view(log->name).substr(cluster::kCoordinatorLogPrefix.size()));
+    return number < led_.size() ? static_cast<std::uint32_t>(number) : 0;
+}
+
+std::size_t CoordinatorRuntime::led_logs() const {
+    return static_cast<std::size_t>(
+        std::ranges::count_if(led_, [](const Led& led) { return led.log != nullptr; }));
 }
 
 std::uint64_t CoordinatorRuntime::state_bytes() const {
+    constexpr std::uint64_t kOverheadBytesPerEntry = 128;
     std::uint64_t bytes = 0;
-    for (const auto& [id, led] : led_)
-        if (const CoordinatorState* const state = led.log->state()) bytes += state->size_bytes();
+    for (const Led& led : led_)
+        if (const CoordinatorState* const state = led.log ? led.log->state() : nullptr)
+            bytes += state->size_bytes() + state->entries().size() * kOverheadBytesPerEntry;
     return bytes;
 }
 
 void CoordinatorRuntime::log_changed(const cluster::Topic& log) {
     if (!std::exchange(is_ticking_, true))
         core_.later(scope_.guard([this] { tick(); }), kCoordinatorRuntimeTickMs);
-    if (core_.leads(log) == led_.contains(log.id)) return;
-    if (const auto former = led_.extract(log.id))
-        return former.mapped().log->close(
-            {Errc::kNotLeader, "this broker no longer leads the coordinator log"});
-    const auto led = std::make_shared<CoordinatorLog>(core_, log.id);
-    led_.emplace(log.id, Led{led});
+    const std::uint32_t number = number_of(log.id);
+    if (number == 0) return;
+    const bool is_leader = core_.leads(log);
+    const std::uint32_t epoch = log.last().leader_epoch;
+    if (leads(number) && (!is_leader || led_[number].leader_epoch != epoch)) {
+        std::exchange(led_[number], {})
+            .log->close({Errc::kNotLeader, "this broker no longer leads the coordinator log"});
+        hooks_.leadership_changed(number);
+    }
+    if (!is_leader || leads(number)) return;
+    CoordinatorLog::Listener listener{std::bind_front(hooks_.entry_changed, number),
+                                      std::bind_front(hooks_.loaded, number),
+                                      std::bind_front(hooks_.unloaded, number)};
+    const auto led = std::make_shared<CoordinatorLog>(core_, log.id, std::move(listener));
+    led_[number] = {led, epoch};
     led->load();
+    hooks_.leadership_changed(number);
 }
 
 void CoordinatorRuntime::close() {
     scope_.cancel();
-    for (const auto& [id, led] : std::exchange(led_, {})) led.log->close(broker_closed());
+    for (const Led& led : std::exchange(led_, {}))
+        if (led.log != nullptr) led.log->close(broker_closed());
 }
 
 void CoordinatorRuntime::tick() {
     core_.later(scope_.guard([this] { tick(); }), kCoordinatorRuntimeTickMs);
-    // A proposal can change the leaderships before it returns.
-    for (auto at = led_.begin(); at != led_.end();) {
-        const cluster::TopicId id = at->first;
-        const std::shared_ptr<CoordinatorLog> log = at->second.log;
-        delete_obsolete(at->second);
+    const std::size_t checks = kObsoleteChecksPerTick / std::max<std::size_t>(led_logs(), 1);
+    for (Led& led : led_) {
+        // A proposal can change the leaderships before it returns.
+        const std::shared_ptr<CoordinatorLog> log = led.log;
+        if (log == nullptr) continue;
+        delete_obsolete(led, checks);
         log->drop_replaced_segments();
-        at = led_.upper_bound(id);
     }
     if (core_.member->controller() != core_.self()) return;
     for (std::uint32_t number = 1; number <= cluster::kCoordinatorLogs; ++number)
-        if (const auto* const log = core_.state().find_topic(cluster::coordinator_log_name(number)))
+        if (const cluster::Topic* const log = partition(number))
             configure(number, cluster::target_factor(log->config));
 }
 
-void CoordinatorRuntime::delete_obsolete(Led& led) {
+void CoordinatorRuntime::delete_obsolete_soon() {
+    if (led_logs() == 0) return;
+    for (Led& led : led_) led.hurried_checks = led.log == nullptr ? 0 : SIZE_MAX;
+    if (!std::exchange(is_hurrying_, true))
+        core_.later(scope_.guard([this] { hurry(); }), kObsoleteHurryPauseMs);
+}
+
+// Each search continues where it is, so that frequent deletions cannot keep it from any entry.
+void CoordinatorRuntime::hurry() {
+    const auto is_hurried = [](const Led& led) { return led.hurried_checks > 0; };
+    const auto logs = static_cast<std::size_t>(std::ranges::count_if(led_, is_hurried));
+    for (Led& led : led_) {
+        if (!is_hurried(led) || led.log->state() == nullptr) continue;
+        led.hurried_checks = std::min(led.hurried_checks, led.log->state()->entries().size());
+        const std::size_t count = std::min(led.hurried_checks, kObsoleteChecksPerTick / logs);
+        led.hurried_checks -= count;
+        delete_obsolete(led, count);
+    }
+    is_hurrying_ = std::ranges::any_of(led_, is_hurried);
+    if (is_hurrying_) core_.later(scope_.guard([this] { hurry(); }), kObsoleteHurryPauseMs);
+}
+
+void CoordinatorRuntime::delete_obsolete(Led& led, std::size_t count) {
     const CoordinatorState* const state = led.log->state();
     if (state == nullptr) return;
     const CoordinatorState::Entries& entries = state->entries();
     std::vector<std::string> keys;
-    std::size_t bytes = 0;
     auto at = entries.lower_bound(led.next_key);
-    for (std::size_t left = kObsoleteChecksPerTick / led_.size();
-         left > 0 && at != entries.end() && bytes < kCoordinatorBatchBytes; --left, ++at)
-        if (is_obsolete_(at->first, at->second)) bytes += keys.emplace_back(at->first).size();
+    for (count = std::min(count, entries.size()); count > 0; --count, ++at) {
+        if (at == entries.end()) at = entries.begin();
+        if (hooks_.is_obsolete(at->first, at->second)) keys.push_back(at->first);
+    }
     led.next_key = at == entries.end() ? "" : at->first;
     if (keys.empty()) return;
     led.log->submit(
         [this, keys = std::move(keys)](CoordinatorState& current) {
             for (const std::string& key : keys)
-                if (is_obsolete_(key, current.get(key))) current.put(key, "");
+                if (hooks_.is_obsolete(key, current.get(key))) current.put(key, "");
         },
         [](const Status&) {});
 }

@@ -1,9 +1,11 @@
 // CoordinatorRuntime: everything that one broker does for the coordinator logs (README.md).
+//
+// A log is named by its number, from 1 to cluster::kCoordinatorLogs.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -14,31 +16,51 @@
 
 namespace walrus::broker {
 
+// How the runtime calls the coordinators.  It calls none of these once the broker is closed.
+struct CoordinatorHooks {
+    // Returns true if the entry will never be needed again.
+    std::function<bool(std::string_view key, std::string_view value)> is_obsolete;
+    // This broker has begun or ceased to lead the log.
+    std::function<void(std::uint32_t log)> leadership_changed;
+    // See CoordinatorState::Observer.  It is also called while the log is loaded.
+    std::function<void(std::uint32_t log, std::string_view key, int growth)> entry_changed;
+    std::function<void(std::uint32_t log)> loaded;
+    // The log's state is being discarded.  The pending operations fail afterwards.
+    std::function<void(std::uint32_t log)> unloaded;
+};
+
 // Used on the main loop.  `core` must outlive it.
 class CoordinatorRuntime {
 public:
-    // Returns true if the entry will never be needed again.
-    using IsObsolete = std::function<bool(std::string_view key, std::string_view value)>;
-
-    CoordinatorRuntime(MainCore& core, IsObsolete is_obsolete)
-        : core_(core), is_obsolete_(std::move(is_obsolete)) {}
+    CoordinatorRuntime(MainCore& core, CoordinatorHooks hooks)
+        : core_(core), hooks_(std::move(hooks)) {}
 
     // --- on any broker ---
 
-    // Returns the log of a group, or null if it does not exist yet.
+    // These return null if the log does not exist yet.
+    const cluster::Topic* partition(std::uint32_t log) const;
     const cluster::Topic* log_of(std::string_view group) const;
-    // Returns the group's log if it has a leader and disk space, and is meant to survive as many
+    // Returns the group's log if it has a leader, and is meant to survive as many
     // failures as a partition with `replication_factor`.  Otherwise it returns null, and starts to
     // create the log or to add replicas if that is the cause.
     const cluster::Topic* writable_log(std::string_view group, std::uint32_t replication_factor);
+    // Returns the log's leader, or kNobody.  Starts to create the log if it does not exist.
+    cluster::NodeId find_leader(std::uint32_t log);
 
     // --- on the leader of a log ---
 
+    bool leads(std::uint32_t log) const { return led_.at(log).log != nullptr; }
+    // Returns the log's committed state, or null unless this broker leads and has loaded the log.
+    const CoordinatorState* state(std::uint32_t log) const;
     // Calls CoordinatorLog::submit().  kNotLeader: this broker does not lead the log.
-    void submit(cluster::TopicId log, CoordinatorOperation operation, StatusCallback done);
-    std::size_t led_logs() const { return led_.size(); }
-    // Returns the size of the keys and values in the logs that this broker leads.
+    void submit(std::uint32_t log, CoordinatorOperation operation, StatusCallback done);
+    // Returns the number of a log, or 0 if the partition is no log.
+    std::uint32_t number_of(cluster::TopicId partition) const;
+    std::size_t led_logs() const;
+    // Returns the estimated memory of the states of the logs that this broker leads.
     std::uint64_t state_bytes() const;
+    // Examines all entries soon, instead of at the usual slow rate.
+    void delete_obsolete_soon();
 
     // Starts or stops leading a log.  It must be called whenever the log's metadata changes.
     void log_changed(const cluster::Topic& log);
@@ -47,22 +69,27 @@ public:
 
 private:
     struct Led {
-        std::shared_ptr<CoordinatorLog> log;
-        std::string next_key = {};  // The search for obsolete entries continues here.
+        std::shared_ptr<CoordinatorLog> log = {};  // It is null unless this broker leads the log.
+        std::uint32_t leader_epoch = 0;
+        std::string next_key = {};       // The search for obsolete entries continues here.
+        std::size_t hurried_checks = 0;  // That search examines this many more entries quickly.
     };
 
     // Runs the periodic tasks, from the first log's creation on.
     void tick();
-    // Examines the next slice of a log's entries, and deletes the obsolete ones.
-    void delete_obsolete(Led& led);
+    // Continues the searches that delete_obsolete_soon() has begun.
+    void hurry();
+    // Examines the next `count` entries of a log, and deletes the obsolete ones.
+    void delete_obsolete(Led& led, std::size_t count);
     // Creates log `number`, or adapts its replication to `target_factor` and to the brokers.
     void configure(std::uint32_t number, std::uint32_t target_factor);
 
     MainCore& core_;
-    const IsObsolete is_obsolete_;
-    std::map<cluster::TopicId, Led> led_;
-    std::set<std::uint32_t> configuring_;  // The logs with a recent proposal.
+    const CoordinatorHooks hooks_;
+    std::array<Led, cluster::kCoordinatorLogs + 1> led_;  // By number.
+    std::set<std::uint32_t> configuring_;                 // The logs with a recent proposal.
     bool is_ticking_ = false;
+    bool is_hurrying_ = false;
     CancelScope scope_;
 };
 

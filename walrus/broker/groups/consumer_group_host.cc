@@ -8,7 +8,7 @@
 namespace walrus::broker {
 
 ConsumerGroupHost::ConsumerGroupHost(GroupWorld& world, std::string name, ConsumerGroup group)
-    : world_(world), epoch_(world.epoch), name_(std::move(name)), group_(std::move(group)) {
+    : world_(world), epoch_(world, name), name_(std::move(name)), group_(std::move(group)) {
     group_.expire(world_.loop.now_ms());
     update_schedule();
 }
@@ -51,7 +51,7 @@ void ConsumerGroupHost::expire_members() {
 }
 
 void ConsumerGroupHost::persist(StatusCallback done) {
-    if (epoch_ != world_.epoch) return done(Error{Errc::kFenced, "the coordinator has changed"});
+    if (epoch_.has_ended()) return done(Error{Errc::kFenced, "the coordinator has changed"});
     if (group_.members().empty() && group_.empty_since_ms() == 0)
         group_.set_empty_since_ms(std::max<std::uint64_t>(world_.loop.wall_ms(), 1));
     const std::string changes = group_.take_changes();
@@ -76,7 +76,7 @@ void ConsumerGroupHost::persist(StatusCallback done) {
 
 void ConsumerGroupHost::on_persisted(const Status& status) {
     --writes_in_flight_;
-    if (epoch_ != world_.epoch) return;
+    if (epoch_.has_ended()) return;
     if (!status) {
         has_failed_ = true;
         world_.report_write_failure(name_, status.error());
@@ -93,7 +93,7 @@ void ConsumerGroupHost::update_schedule() {
     timer_ = world_.loop.after_ms(due_ms - std::min(due_ms, world_.loop.now_ms()), [this] {
         timer_ = 0;
         timer_due_ms_ = UINT64_MAX;
-        if (epoch_ == world_.epoch) expire_members();
+        if (!epoch_.has_ended()) expire_members();
     });
 }
 

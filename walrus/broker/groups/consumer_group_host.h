@@ -46,7 +46,7 @@ private:
     void update_schedule();
 
     GroupWorld& world_;
-    const std::uint64_t epoch_;
+    const GroupEpoch epoch_;
     const std::string name_;
     ConsumerGroup group_;
     std::size_t writes_in_flight_ = 0;

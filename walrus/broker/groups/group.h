@@ -125,8 +125,8 @@ private:
     static constexpr std::int32_t kNotKept = 100;  // Generations that a restart may have lost.
 
     GroupWorld& world_;
-    const std::uint64_t epoch_ = world_.epoch;
     const std::string name_;
+    const GroupEpoch epoch_{world_, name_};
     GroupState state_ = GroupState::kEmpty;
     std::int32_t generation_;
     std::string protocol_type_;

@@ -100,13 +100,13 @@ void Group::keep_room_for_generations() {
 
 // `done` is not called if the group has been destroyed or the coordinator has changed.
 void Group::write(const std::optional<GroupImage>& image, StatusCallback done) {
-    if (epoch_ != world_.epoch) return;
+    if (epoch_.has_ended()) return;
     ++writes_in_flight_;
     update_idle();
     world_.offsets.keep_group(
         name_, image ? encode(*image) : "",
         [this, alive = std::weak_ptr<int>(alive_), done = std::move(done)](const Status& status) {
-            if (alive.expired() || epoch_ != world_.epoch) return;
+            if (alive.expired() || epoch_.has_ended()) return;
             --writes_in_flight_;
             update_idle();
             if (!status) world_.report_write_failure(name_, status.error());
@@ -115,7 +115,7 @@ void Group::write(const std::optional<GroupImage>& image, StatusCallback done) {
 }
 
 void Group::update_idle() {
-    if (epoch_ == world_.epoch) world_.set_idle(name_, unused() && writes_in_flight_ == 0);
+    if (!epoch_.has_ended()) world_.set_idle(name_, unused() && writes_in_flight_ == 0);
 }
 
 std::uint64_t Group::record_empty_since_ms() {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "walrus/base/wire.h"
+#include "walrus/broker/groups/group_types.h"
 #include "walrus/broker/notes.h"
 
 namespace walrus::broker {
@@ -53,9 +54,9 @@ void GroupOperations::run(const std::string& group, const GroupOperation& operat
            .waiting = {std::move(done)}});
 }
 
-void GroupOperations::resume() {
+void GroupOperations::resume(std::uint32_t log) {
     for (auto group = stored_.group_after(""); group; group = stored_.group_after(*group)) {
-        if (is_running(*group)) continue;
+        if (is_running(*group) || !is_in_log(*group, log)) continue;
         Running resumed{.group = *group, .is_stored = true, .is_decided = true};
         // An operation whose last chunk is missing was never decided, so it is only deleted.
         const std::string bytes = stored_.find(*group);
@@ -114,9 +115,14 @@ void GroupOperations::wait(const std::string& group, StatusCallback done) {
     running_.at(group)->waiting.push_back(std::move(done));
 }
 
-void GroupOperations::stop(const Error& error) {
-    stored_.controller_changed();
-    for (const auto& [group, operation] : std::exchange(running_, {}))
+void GroupOperations::stop(std::uint32_t log, const Error& error) {
+    stored_.fence(log);
+    std::vector<std::shared_ptr<Running>> stopped;
+    std::erase_if(running_, [&](const auto& each) {
+        if (is_in_log(each.first, log)) stopped.push_back(each.second);
+        return is_in_log(each.first, log);
+    });
+    for (const std::shared_ptr<Running>& operation : stopped)
         for (const StatusCallback& done : operation->waiting) done(error);
 }
 

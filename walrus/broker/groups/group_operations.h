@@ -54,10 +54,11 @@ public:
     // Calls `done` when the group's operation, which must be running, ends or a step of it fails.
     void wait(const std::string& group, StatusCallback done);
 
+    // These two concern the groups of one coordinator log, or of kAllLogs.
     // Continues the stored operations.  The new coordinator must have applied all earlier commands.
-    void resume();
+    void resume(std::uint32_t log);
     // Fails the running operations, because this broker's time as the coordinator has ended.
-    void stop(const Error& error);
+    void stop(std::uint32_t log, const Error& error);
 
 private:
     struct Running {

@@ -14,7 +14,7 @@ class GroupOperationsTest : public TransactionalWorld {
 protected:
     using Done = ShareCoordinator::Done;
 
-    GroupOperationsTest() { make("a"); }
+    GroupOperationsTest() : TransactionalWorld(with_groups_in_metadata()) { make("a"); }
 
     OffsetStore& store() { return world_[world_.controller()].offsets(); }
     const cluster::ClusterState& state() { return world_.member(world_.controller()).state(); }
@@ -37,7 +37,7 @@ protected:
         world_.start(old);
         ASSERT_TRUE(world_.wait_for_live(3));
         ASSERT_TRUE(
-            world_.run_until([&] { return store().coordinates() && !has_stored_operation(); }));
+            world_.run_until([&] { return store().controls() && !has_stored_operation(); }));
     }
 
     // Kills the coordinator later and later during `request`, until the request succeeds.  Each
@@ -65,7 +65,7 @@ protected:
     }
 
     void create_consumer_group() {
-        ASSERT_TRUE(world_.commit(world_.controller(), "g", "a", 7));
+        ASSERT_TRUE(world_.commit("g", "a", 7));
         ASSERT_EQ(
             finish([&](const Done& done) { store().keep_group("g", "members", as_status(done)); }),
             ErrorCode::kNone);
@@ -106,7 +106,7 @@ TEST_F(GroupOperationsTest, AnInterruptedOffsetDeletionDoesNotOnlyDiscardThePend
 
 TEST_F(GroupOperationsTest, ADeletionCoversAllOffsetsOfAnEarlierCommit) {
     make("b");
-    ASSERT_TRUE(world_.commit(world_.controller(), "g", "a", 7));
+    ASSERT_TRUE(world_.commit("g", "a", 7));
     store().commit("g", {{"a", 0, {Offset{8}}}, {"b", 0, {Offset{8}}}}, [](const Status&) {});
     EXPECT_EQ(finish([&](const Done& done) { store().forget_group("g", as_status(done)); }),
               ErrorCode::kNone);
@@ -137,7 +137,7 @@ TEST_F(GroupOperationsTest, AGroupTakesNoMemberOrCommitDuringItsDeletion) {
 }
 
 TEST_F(GroupOperationsTest, AnOffsetDeletionThatAJoinHasOvertakenIsRejected) {
-    ASSERT_TRUE(world_.commit(world_.controller(), "g", "a", 7));
+    ASSERT_TRUE(world_.commit("g", "a", 7));
     GroupCoordinator groups(world_.loop(), random_, store(), {});
     // The deletion waits for this commit, whereas the joined group is persisted immediately.
     store().commit("other", {{"a", 0, {Offset{1}}}}, [](const Status&) {});
@@ -157,7 +157,7 @@ TEST_F(GroupOperationsTest, AnOffsetDeletionThatAJoinHasOvertakenIsRejected) {
 }
 
 TEST_F(GroupOperationsTest, AnOffsetDeletionCoversAnEarlierCommit) {
-    ASSERT_TRUE(world_.commit(world_.controller(), "g", "a", 7));
+    ASSERT_TRUE(world_.commit("g", "a", 7));
     GroupCoordinator groups(world_.loop(), random_, store(), {});
     store().commit("g", {{"a", 0, {Offset{8}}}}, [](const Status&) {});
     const auto request = [&](const Done& done) {

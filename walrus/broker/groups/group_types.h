@@ -72,6 +72,11 @@ void lower_to_next_key(std::optional<std::string>& first, const auto& map, std::
     if (next != map.end() && (!first || next->first < *first)) first = next->first;
 }
 
+// Stands for all coordinator logs where the number of one is expected.
+inline constexpr std::uint32_t kAllLogs = 0;
+// Returns true if the group belongs to this coordinator log.
+bool is_in_log(std::string_view group, std::uint32_t log);
+
 using SharedBytes = std::shared_ptr<const std::string>;
 
 // Here and below, a member's metadata is `metadata_prefix`, unless that is null, followed by

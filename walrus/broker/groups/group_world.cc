@@ -17,6 +17,10 @@ std::string_view group_limit_name(GroupLimit limit) {
     return "single_group_metadata_bytes";
 }
 
+bool is_in_log(std::string_view group, std::uint32_t log) {
+    return log == kAllLogs || cluster::coordinator_log_number(group) == log;
+}
+
 void GroupWorld::give_answers() {
     if (answering) return;  // The loop below goes on.
     answering = true;

@@ -1,6 +1,7 @@
 // GroupWorld: what the groups of one coordinator share.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -13,6 +14,7 @@
 #include "walrus/base/random.h"
 #include "walrus/broker/broker.h"
 #include "walrus/broker/groups/group_types.h"
+#include "walrus/cluster/metadata/coordinator_logs.h"
 #include "walrus/net/loop.h"
 #include "walrus/net/seldom.h"
 
@@ -29,9 +31,8 @@ struct GroupWorld {
     bool answering = false;
     // A group that comes again under its name goes on here: a generation means one thing.
     std::int32_t first_generation = 0;
-    // Counts the changes of the coordinator.  A group from an earlier epoch only waits to be freed,
-    // and must not write anything.
-    std::uint64_t epoch = 0;
+    // Counts the changes of the coordinator, for each coordinator log.  Entry 0 counts all changes.
+    std::array<std::uint64_t, cluster::kCoordinatorLogs + 1> epochs = {};
     // The loaded groups that have no members and no write in flight, and can thus be unloaded.
     std::set<std::string, std::less<>> idle = {};
     GroupRejections rejections = {};
@@ -53,6 +54,20 @@ struct GroupWorld {
     void reject(GroupLimit limit, std::string_view group, std::size_t size);
     // Logs, at most once a minute, why the group's metadata could not be persisted.
     void report_write_failure(std::string_view group, const Error& error);
+};
+
+// The coordinator epoch in which a group was loaded.  A group from an earlier epoch only waits to
+// be freed, and must not write anything.
+class GroupEpoch {
+public:
+    GroupEpoch(const GroupWorld& world, std::string_view group)
+        : current_(world.epochs.at(cluster::coordinator_log_number(group))), loaded_(current_) {}
+
+    bool has_ended() const { return current_ != loaded_; }
+
+private:
+    const std::uint64_t& current_;
+    const std::uint64_t loaded_;
 };
 
 }  // namespace walrus::broker

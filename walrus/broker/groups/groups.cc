@@ -26,12 +26,19 @@ std::size_t bytes_of(const JoinRequest& request) {
     return bytes;
 }
 
+ErrorCode coordinator_error(const Status& status) {
+    if (status) return ErrorCode::kNone;
+    if (status.error().code == Errc::kNotLeader) return ErrorCode::kNotCoordinator;
+    return status.error().code == Errc::kBusy ? ErrorCode::kCoordinatorLoadInProgress
+                                              : ErrorCode::kCoordinatorNotAvailable;
+}
+
 }  // namespace
 
 struct GroupCoordinator::Retired {
     decltype(groups_) classic;
     decltype(consumer_groups_) consumer;
-    decltype(GroupWorld::idle) idle;
+    decltype(GroupWorld::idle) idle = {};
 
     // Frees one group.  Returns its size, or 0 if none is left.
     std::size_t free_one() {
@@ -63,11 +70,21 @@ GroupCoordinator::~GroupCoordinator() {
     world_->give_answers();
 }
 
-void GroupCoordinator::forget_members() {
-    ++world_->epoch;
-    retired_.push_back(std::make_unique<Retired>(Retired{std::exchange(groups_, {}),
-                                                         std::exchange(consumer_groups_, {}),
-                                                         std::exchange(world_->idle, {})}));
+void GroupCoordinator::forget_members(std::uint32_t log) {
+    const auto take_groups = [log]<class Groups>(Groups& loaded) {
+        if (log == kAllLogs) return std::exchange(loaded, {});
+        Groups taken;
+        for (auto at = loaded.begin(); at != loaded.end();)
+            if (const auto each = at++; is_in_log(each->first, log))
+                taken.insert(taken.end(), loaded.extract(each));
+        return taken;
+    };
+    for (std::uint32_t each = 0; each < world_->epochs.size(); ++each)
+        if (log == kAllLogs || each == log || each == 0) ++world_->epochs.at(each);
+    auto retired = std::make_unique<Retired>(take_groups(groups_), take_groups(consumer_groups_));
+    if (log == kAllLogs) retired->idle = std::exchange(world_->idle, {});
+    std::erase_if(world_->idle, [log](const std::string& name) { return is_in_log(name, log); });
+    retired_.push_back(std::move(retired));
     free_retired();
 }
 
@@ -82,17 +99,21 @@ void GroupCoordinator::free_retired() {
     world_->give_answers();
 }
 
-ErrorCode GroupCoordinator::refusal() const {
-    const Status status = offsets_.coordinates();
-    if (status) return ErrorCode::kNone;
-    if (status.error().code == Errc::kNotLeader) return ErrorCode::kNotCoordinator;
-    return status.error().code == Errc::kBusy ? ErrorCode::kCoordinatorLoadInProgress
-                                              : ErrorCode::kCoordinatorNotAvailable;
+ErrorCode GroupCoordinator::controller_refusal() const {
+    return coordinator_error(offsets_.controls());
+}
+
+ErrorCode GroupCoordinator::ownership(std::string_view group) const {
+    return coordinator_error(offsets_.coordinates(group));
+}
+
+ErrorCode GroupCoordinator::listing_refusal() const {
+    return coordinator_error(offsets_.lists_groups());
 }
 
 ErrorCode GroupCoordinator::refusal(std::string_view group) const {
     return offsets_.has_running_operation(group) ? ErrorCode::kCoordinatorLoadInProgress
-                                                 : refusal();
+                                                 : ownership(group);
 }
 
 void GroupCoordinator::load(std::string_view name) {
@@ -203,7 +224,8 @@ void GroupCoordinator::join(JoinRequest request, JoinCallback done, const TopicV
 }
 
 void GroupCoordinator::sync(SyncRequest request, SyncCallback done) {
-    if (const ErrorCode error = refusal(); error != ErrorCode::kNone) return done({.error = error});
+    if (const ErrorCode error = ownership(request.member.group); error != ErrorCode::kNone)
+        return done({.error = error});
     if (consumer_group(request.member.group) != nullptr)
         return sync_mixed_group(request, std::move(done));
     Group* group = find(request.member.group);
@@ -215,7 +237,7 @@ void GroupCoordinator::sync(SyncRequest request, SyncCallback done) {
 }
 
 ErrorCode GroupCoordinator::heartbeat(const MemberIdentity& who) {
-    if (const ErrorCode error = refusal(); error != ErrorCode::kNone) return error;
+    if (const ErrorCode error = ownership(who.group); error != ErrorCode::kNone) return error;
     downgrade_if_classic(who.group);
     if (const auto mixed = consumer_groups_.find(who.group); mixed != consumer_groups_.end())
         return mixed->second->classic_members().heartbeat(who);
@@ -225,7 +247,7 @@ ErrorCode GroupCoordinator::heartbeat(const MemberIdentity& who) {
 
 ErrorCode GroupCoordinator::leave(std::string_view name, const std::string& member_id,
                                   const std::optional<std::string>& instance_id) {
-    if (const ErrorCode error = refusal(); error != ErrorCode::kNone) return error;
+    if (const ErrorCode error = ownership(name); error != ErrorCode::kNone) return error;
     if (consumer_group(name) != nullptr) {
         const ErrorCode error = consumer_groups_.find(name)->second->expel(
             {.member_id = member_id, .instance_id = instance_id});

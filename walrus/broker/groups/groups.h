@@ -40,12 +40,17 @@ public:
     GroupCoordinator(net::Loop& loop, Random& random, OffsetStore& offsets, GroupOptions options);
     ~GroupCoordinator();
 
-    // kNone: groups are coordinated here (OffsetStore::coordinates()); else every call says this.
-    ErrorCode refusal() const;
-    // Also returns a retriable error while the group's offsets are being deleted or reset.
+    // These three return the errors of OffsetStore's controls(), coordinates() and lists_groups().
+    ErrorCode controller_refusal() const;
+    ErrorCode ownership(std::string_view group) const;
+    ErrorCode listing_refusal() const;
+    // Like ownership(), but also returns a retriable error while the group's offsets are being
+    // deleted or reset.
     ErrorCode refusal(std::string_view group) const;
-    // Forgets what is not kept, as a restart would: this node begins or ends to coordinate.
-    void forget_members();
+    // Forgets what is not persisted of the groups of a coordinator log, as a restart would.
+    void forget_members(std::uint32_t log = kAllLogs);
+    // Returns the number of calls of forget_members().
+    std::uint64_t coordinator_changes() const { return world_->epochs.front(); }
 
     // `view` is needed only to join a group that has members of the consumer protocol.
     void join(JoinRequest request, JoinCallback done, const TopicView& view = {});

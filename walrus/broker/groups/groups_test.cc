@@ -626,7 +626,7 @@ TEST(Groups, ANodeThatDoesNotCoordinateSaysSoToEverything) {
           std::pair{Errc::kBusy, ErrorCode::kCoordinatorLoadInProgress},
           std::pair{Errc::kClosed, ErrorCode::kCoordinatorNotAvailable}}) {
         store.coordinator_status = Error{reason, "elsewhere"};
-        EXPECT_EQ(groups.refusal(), expected);
+        EXPECT_EQ(groups.controller_refusal(), expected);
         Answered<JoinAnswer> joined;
         groups.join(join_request(), joined.callback());
         EXPECT_EQ(joined->error, expected);

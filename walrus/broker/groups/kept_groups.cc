@@ -6,8 +6,10 @@
 #include <utility>
 
 #include "walrus/base/wire.h"
+#include "walrus/broker/coordinator/coordinator_runtime.h"
 #include "walrus/broker/groups/group_types.h"
 #include "walrus/broker/outcomes.h"
+#include "walrus/cluster/metadata/group_logs.h"
 
 namespace walrus::broker {
 namespace {
@@ -47,6 +49,35 @@ Status persist_status(const std::string& group, const Result<cluster::CommandRes
 
 }  // namespace
 
+Status check_image_size(std::string_view group, std::string_view image) {
+    if (group.size() > cluster::kMaxNameBytes)
+        return Error{
+            Errc::kInvalidArgument,
+            fmt::format("cannot persist consumer group: the group id is {} bytes, the limit is {}",
+                        group.size(), cluster::kMaxNameBytes)};
+    if (image.size() <= kMaxGroupMetadataBytes) return {};
+    return Error{
+        Errc::kTooLarge,
+        fmt::format(
+            "cannot persist consumer group '{}': member metadata is {} bytes, the limit is {}",
+            group, image.size(), kMaxGroupMetadataBytes)};
+}
+
+void propose_group_entries(MainCore& core, std::string_view group, std::vector<cluster::Note> notes,
+                           member::ProposeCallback done) {
+    if (!core.has_group_logs) {
+        notes.push_back({cluster::kGroupLogsNote, "", 0});
+        return core.cluster_member->propose_in_term(core.cluster_member->controller_term(),
+                                                    cluster::SetNotes{std::move(notes)},
+                                                    std::move(done));
+    }
+    const cluster::Topic* const log = core.coordinators->log_of(group);
+    if (log == nullptr || !core.leads(*log))
+        return done(Error{Errc::kNotLeader, "this broker is not the group's coordinator"});
+    core.member->propose(cluster::Settle{log->name, log->last().leader_epoch, std::move(notes)},
+                         std::move(done));
+}
+
 std::optional<KeptGroups::ChunkRange> KeptGroups::decode_range(std::string_view text) {
     wire::Reader reader(as_bytes(text));
     std::uint8_t tag = 0;
@@ -72,17 +103,7 @@ std::string KeptGroups::chunk_prefix(std::string_view group) const {
 
 void KeptGroups::keep(std::string_view group, std::string image, StatusCallback done) {
     if (core_.is_closed) return done(broker_closed());
-    if (group.size() > cluster::kMaxNameBytes)
-        return done(Error{
-            Errc::kInvalidArgument,
-            fmt::format("cannot persist consumer group: the group id is {} bytes, the limit is {}",
-                        group.size(), cluster::kMaxNameBytes)});
-    if (image.size() > kMaxGroupMetadataBytes)
-        return done(Error{
-            Errc::kTooLarge,
-            fmt::format(
-                "cannot persist consumer group '{}': member metadata is {} bytes, the limit is {}",
-                group, image.size(), kMaxGroupMetadataBytes)});
+    if (const Status fits = check_image_size(group, image); !fits) return done(fits);
     enqueue(group, {.replaces = true, .bytes = std::move(image), .done = {std::move(done)}});
 }
 
@@ -155,9 +176,7 @@ void KeptGroups::send(const std::string& group) {
         if (writes_entry) found->second.version = result->index;
         send(group);
     };
-    core_.cluster_member->propose_in_term(core_.cluster_member->controller_term(),
-                                          cluster::SetNotes{std::move(notes)},
-                                          std::move(on_result));
+    propose_group_entries(core_, group, std::move(notes), std::move(on_result));
 }
 
 bool KeptGroups::delete_other_chunks(const std::string& group, ChunkRange kept,
@@ -219,8 +238,9 @@ std::optional<std::string> KeptGroups::group_after(std::string_view after) const
     return next->first.substr(entries_.size());
 }
 
-void KeptGroups::controller_changed() {
+void KeptGroups::fence(std::uint32_t log) {
     for (auto& [group, writes] : writes_) {
+        if (!is_in_log(group, log)) continue;
         writes.is_fenced = true;
         for (StatusCallback& done : std::exchange(writes.next, {}).done)
             writes.current.done.push_back(std::move(done));
@@ -228,7 +248,7 @@ void KeptGroups::controller_changed() {
 }
 
 void KeptGroups::close() {
-    controller_changed();
+    fence(kAllLogs);
     for (const auto& [group, writes] : std::exchange(writes_, {}))
         for (const StatusCallback& done : writes.current.done) done(broker_closed());
 }

@@ -18,6 +18,14 @@
 
 namespace walrus::broker {
 
+// Fails with kTooLarge or kInvalidArgument if the group's metadata cannot be persisted.
+Status check_image_size(std::string_view group, std::string_view image);
+
+// Changes entries of the metadata for a group.  The command is never applied after another broker
+// has begun to coordinate the group.  It then fails with kNotLeader, kStaleEpoch or kStaleVersion.
+void propose_group_entries(MainCore& core, std::string_view group, std::vector<cluster::Note> notes,
+                           member::ProposeCallback done);
+
 // Used on the event loop.  `core` must outlive it.
 //
 // Each write is atomic, and is durable when its callback reports success.  The writes that arrive
@@ -39,8 +47,9 @@ public:
     // Returns the first group after `after` that has metadata.
     std::optional<std::string> group_after(std::string_view after) const;
 
-    // Makes all unfinished writes fail, because another coordinator may have loaded their groups.
-    void controller_changed();
+    // Makes the unfinished writes for the groups of a coordinator log, or of kAllLogs, fail,
+    // because another coordinator may have loaded those groups.
+    void fence(std::uint32_t log);
     // Fails all unfinished writes immediately.
     void close();
 

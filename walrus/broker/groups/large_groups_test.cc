@@ -274,7 +274,10 @@ TEST(ManyGroups, AControllerChangeFreesThemInSlicesAndNoneWritesAfterwards) {
 
 class GroupStoreTest : public ::testing::Test {
 protected:
-    GroupStoreTest() { world_.make(3); }
+    GroupStoreTest() {
+        world_.broker_options = with_groups_in_metadata();
+        world_.make(3);
+    }
 
     OffsetStore& store() { return world_[world_.controller()].offsets(); }
     const cluster::ClusterState& state() { return world_.member(world_.controller()).state(); }

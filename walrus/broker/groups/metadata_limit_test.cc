@@ -11,7 +11,7 @@ constexpr std::uint64_t kSmallLimitBytes = 64 << 10;
 
 class MetadataLimitTest : public TransactionalWorld {
 protected:
-    MetadataLimitTest() {
+    MetadataLimitTest() : TransactionalWorld(with_groups_in_metadata()) {
         make("a");
         make("b");
         world_.metadata_limit_bytes = kSmallLimitBytes;

@@ -49,7 +49,7 @@ void OffsetExpiry::schedule(std::uint64_t delay_ms) {
 
 void OffsetExpiry::run_slice() {
     const std::uint64_t now_ms = calendar_.at(world_.loop.wall_ms(), world_.loop.now_ms());
-    const bool is_coordinator = groups_.refusal() == ErrorCode::kNone;
+    const bool is_coordinator = groups_.listing_refusal() != ErrorCode::kNotCoordinator;
     // Waiting for the previous slice keeps deletions from queuing ahead of commits.
     if (deletions_in_flight_ > 0) return schedule(kExpiryPauseMs);
     for (std::size_t work = 0; work < kExpirySliceOffsets; work += check_page(now_ms)) {
@@ -65,6 +65,10 @@ void OffsetExpiry::run_slice() {
 
 // The group is examined for every page, because the deletion is guarded only from now on.
 std::size_t OffsetExpiry::check_page(std::uint64_t now_ms) {
+    if (groups_.ownership(group_) != ErrorCode::kNone) {
+        position_.reset();
+        return kOffsetsPerGroupVisit;
+    }
     const std::uint64_t loaded_bytes = groups_.loaded_bytes();
     const GroupUsage usage = groups_.usage(group_);
     const std::optional<std::uint64_t> retention = retention_ms();

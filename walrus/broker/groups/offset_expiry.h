@@ -30,8 +30,8 @@ struct GroupUsage {
 bool has_expired(const OffsetCommit& offset, const GroupUsage& usage, std::uint64_t retention_ms,
                  std::uint64_t now_ms);
 
-// Used on the event loop.  `world` and `groups` must outlive it.  It runs on every broker, and acts
-// only on the coordinator.  A check visits all groups in slices, with a pause after each slice.
+// Used on the event loop.  `world` and `groups` must outlive it.  It runs on every broker, for the
+// groups that it coordinates.  A check visits all groups in slices, with a pause after each slice.
 class OffsetExpiry {
 public:
     OffsetExpiry(GroupWorld& world, GroupCoordinator& groups);

@@ -27,10 +27,10 @@ protected:
     }
     void fail_over() {
         groups_.reset();
-        world_.kill(world_.controller());
+        world_.kill(world_.coordinator("g"));
         coordinate(kTestRetentionMs);
     }
-    OffsetStore& store() { return world_[world_.controller()].offsets(); }
+    OffsetStore& store() { return world_.offsets("g"); }
     void commit(const std::string& topic, std::uint64_t retention_ms = 0) {
         const std::uint64_t now_ms = world_.loop().wall_ms();
         const CommittedOffset offset{
@@ -107,11 +107,11 @@ TEST_F(OffsetExpiryTest, AnOffsetThatATransactionHasPendingStays) {
 TEST_F(OffsetExpiryTest, ACommitThatIsInFlightWins) {
     commit("a");
     store().commit("g", {{"a", 0, {Offset{8}}}}, [](const Status&) {});
-    std::optional<bool> has_succeeded;
+    std::optional<bool> has_deleted;
     store().expire_offsets("g", {{"a", 0}},
-                           [&](const auto& count) { has_succeeded = bool(count); });
-    ASSERT_TRUE(world_.run_until([&] { return has_succeeded.has_value(); }));
-    EXPECT_FALSE(*has_succeeded);
+                           [&](const auto& count) { has_deleted = count.value_or(0) > 0; });
+    ASSERT_TRUE(world_.run_until([&] { return has_deleted.has_value(); }));
+    EXPECT_FALSE(*has_deleted);
     EXPECT_TRUE(has("a"));
 }
 

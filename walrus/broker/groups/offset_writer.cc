@@ -135,7 +135,7 @@ void OffsetWriter::flush() {
     if (completions.empty()) return;
     is_in_flight_ = true;
     core_.cluster_member->propose_in_term(
-        core_.cluster_member->controller_term(), std::move(command),
+        core_.has_group_logs ? 0 : core_.cluster_member->controller_term(), std::move(command),
         [this, completions = std::move(completions)](const Result<cluster::CommandResult>& result) {
             on_result(completions, result);
         });

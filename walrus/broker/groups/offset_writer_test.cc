@@ -6,9 +6,9 @@ namespace {
 
 class OffsetWriterTest : public TransactionalWorld {
 protected:
-    OffsetWriterTest() {
+    OffsetWriterTest() : TransactionalWorld(with_groups_in_metadata()) {
         make("t");
-        EXPECT_TRUE(world_.commit(world_.controller(), "first", "t", 0));
+        EXPECT_TRUE(world_.commit("first", "t", 0));
     }
 
     // With large metadata, 24 commits fill a command.

@@ -7,7 +7,12 @@
 #include <tuple>
 #include <utility>
 
+#include "walrus/broker/coordinator/coordinator_runtime.h"
 #include "walrus/broker/groups/group_types.h"
+#include "walrus/broker/groups/groups.h"
+#include "walrus/broker/groups/logs/group_calls.h"
+#include "walrus/broker/groups/logs/group_mover.h"
+#include "walrus/broker/groups/logs/log_offsets.h"
 #include "walrus/broker/notes.h"
 #include "walrus/broker/outcomes.h"
 #include "walrus/broker/share/share_operations.h"
@@ -31,12 +36,40 @@ bool is_shared(std::string_view group) {
     return group.empty();
 }
 
-CommittedOffset committed_of(const cluster::Cursor& cursor) {
-    return {.offset = cursor.offset,
-            .leader_epoch = static_cast<std::int32_t>(cursor.note.leader_epoch),
-            .metadata = cursor.note.metadata,
-            .commit_time_ms = cursor.note.commit_time_ms,
-            .expire_time_ms = cursor.expire_time_ms};
+Error metadata_too_large(const OffsetCommit& offset) {
+    return {Errc::kInvalidArgument,
+            fmt::format("cannot commit an offset of partition {}-{}: its metadata is {} bytes, the "
+                        "limit is {}",
+                        offset.topic, offset.partition, offset.committed.metadata.size(),
+                        cluster::kMaxCommitMetadataBytes)};
+}
+
+// Converts the offsets that can be stored.  `status` gets the error of one of the others.
+std::vector<PartitionOffset> offsets_for_log(MainCore& core, std::string_view group,
+                                             std::vector<OffsetCommit> offsets, Status& status) {
+    std::vector<PartitionOffset> converted;
+    converted.reserve(offsets.size());
+    std::uint32_t replication_factor = 0;
+    for (OffsetCommit& offset : offsets) {
+        const cluster::Topic* const topic = core.find(offset.topic, offset.partition);
+        if (topic == nullptr) {
+            status = no_topic(offset.topic);
+        } else if (offset.committed.metadata.size() > cluster::kMaxCommitMetadataBytes) {
+            status = metadata_too_large(offset);
+        } else {
+            replication_factor = std::max(replication_factor, topic->config.replication_factor);
+            converted.push_back({topic->id, std::move(offset.committed)});
+        }
+    }
+    // This starts to add replicas to the log if the records survive more failures than it does.
+    if (cluster::coordinator_target_factor(replication_factor) >
+        cluster::coordinator_target_factor(1))
+        core.coordinators->writable_log(group, replication_factor);
+    return converted;
+}
+
+Error group_coordinator_changed() {
+    return {Errc::kFenced, "cannot change the group: the coordinator has changed"};
 }
 
 Error cursor_was_taken() {
@@ -82,6 +115,12 @@ void ClusterOffsets::commit(std::string_view group, std::vector<OffsetCommit> of
             Error{Errc::kInvalidArgument,
                   fmt::format("cannot commit offsets: the group id is {} bytes, the limit is {}",
                               group.size(), cluster::kMaxNameBytes)});
+    if (is_in_a_log(group)) {
+        Status rejected;
+        auto converted = offsets_for_log(core_, group, std::move(offsets), rejected);
+        if (!rejected) done = [rejected, done = std::move(done)](const Status&) { done(rejected); };
+        return core_.log_offsets->commit(group, std::move(converted), std::move(done));
+    }
     if (!is_shared(group) && transactions_.is_loading())
         return transactions_.when_loaded([this, group = std::string(group),
                                           offsets = std::move(offsets),
@@ -113,11 +152,7 @@ void ClusterOffsets::commit(std::string_view group, std::vector<OffsetCommit> of
         if (topic == nullptr)
             job->end_part(no_topic(name));
         else if (!fits)
-            job->end_part(Error{Errc::kInvalidArgument,
-                                fmt::format("cannot commit an offset of partition {}-{}: its "
-                                            "metadata is {} bytes, the limit is {}",
-                                            name, partition, committed.metadata.size(),
-                                            cluster::kMaxCommitMetadataBytes)});
+            job->end_part(metadata_too_large({name, partition, committed}));
         else
             waiting_.push_back({job, topic->id, std::move(committed)});
     }
@@ -130,6 +165,53 @@ void ClusterOffsets::commit(std::string_view group, std::vector<OffsetCommit> of
     }
     flush();
     job->end_part();
+}
+
+// The member is checked again because the offsets are ordered in the group only when they are
+// submitted to its log.  A later generation is stored after them, and so finds them pending.
+void ClusterOffsets::commit_in_transaction(TransactionalCommit commit) {
+    if (!is_in_a_log(commit.group))
+        return transactions_.add_offsets(
+            commit.who, commit.group, commit.offsets,
+            [done = commit.done](ErrorCode error, const Transactor&) { done(error); },
+            commit.adds_group);
+    if (commit.group.size() > cluster::kMaxNameBytes)
+        return commit.done(ErrorCode::kInvalidGroupId);
+    const JoinTransactionCall call{
+        commit.who.name, static_cast<cluster::ProducerId>(commit.who.producer),
+        static_cast<std::uint16_t>(commit.who.epoch), commit.group, commit.adds_group};
+    auto on_joined = [this, alive = std::weak_ptr(core_.alive),
+                      is_current = core_.log_offsets->begin_join(call.group, call.producer),
+                      commit = std::move(commit)](ErrorCode error,
+                                                  const TransactionSerial& transaction) mutable {
+        if (alive.expired() || core_.is_closed)
+            return commit.done(ErrorCode::kCoordinatorNotAvailable);
+        if (!is_current() && error == ErrorCode::kNone)
+            error = ErrorCode::kCoordinatorLoadInProgress;
+        if (error == ErrorCode::kNone) error = commit.check_member();
+        if (error != ErrorCode::kNone) return commit.done(error);
+        Status rejected;
+        auto converted = offsets_for_log(core_, commit.group, std::move(commit.offsets), rejected);
+        if (!rejected)
+            return commit.done(rejected.error().code == Errc::kNotFound
+                                   ? ErrorCode::kUnknownTopicOrPartition
+                                   : ErrorCode::kOffsetMetadataTooLarge);
+        core_.log_offsets->add_pending(
+            commit.group, transaction, std::move(converted),
+            [done = std::move(commit.done)](const Status& status) { done(commit_error(status)); });
+    };
+    join_transaction(core_, call, std::move(on_joined));
+}
+
+void ClusterOffsets::keep_group(std::string_view group, std::string image, StatusCallback done) {
+    is_in_a_log(group) ? core_.log_offsets->keep_group(group, std::move(image), std::move(done))
+                       : kept_.keep(group, std::move(image), std::move(done));
+}
+
+void ClusterOffsets::append_group(std::string_view group, std::string_view bytes,
+                                  StatusCallback done) {
+    is_in_a_log(group) ? core_.log_offsets->append_group(group, std::string(bytes), std::move(done))
+                       : kept_.append(group, bytes, std::move(done));
 }
 
 void ClusterOffsets::flush() {
@@ -215,7 +297,17 @@ bool ClusterOffsets::deletes_atomically(std::string_view group, std::size_t coun
     return count <= kOffsetsPerPage && !transactions_.is_loading() && !has_pending_offsets(group);
 }
 
+std::vector<cluster::TopicId> ClusterOffsets::ids_of(
+    const std::vector<TopicPartition>& places) const {
+    std::vector<cluster::TopicId> ids;
+    for (const TopicPartition& place : places)
+        if (const cluster::Topic* const topic = core_.find(place.topic, place.partition))
+            ids.push_back(topic->id);
+    return ids;
+}
+
 void ClusterOffsets::forget_group(std::string_view group, StatusCallback done) {
+    if (is_in_a_log(group)) return core_.log_offsets->forget_group(group, std::move(done));
     const bool is_atomic =
         kept_.find(group).empty() && deletes_atomically(group, partitions_of(group).size());
     operations_.run(std::string(group), {GroupOperation::Kind::kDeleteGroup}, is_atomic,
@@ -226,10 +318,9 @@ void ClusterOffsets::forget_offsets(std::string_view group, std::vector<TopicPar
                                     StatusCallback done) {
     if (core_.is_closed) return done(broker_closed());
     const std::string name(group);
-    std::vector<cluster::TopicId> partitions;
-    for (const TopicPartition& place : places)
-        if (const cluster::Topic* topic = core_.find(place.topic, place.partition))
-            partitions.push_back(topic->id);
+    const std::vector<cluster::TopicId> partitions = ids_of(places);
+    if (is_in_a_log(group))
+        return core_.log_offsets->forget_offsets(group, partitions, std::move(done));
     // The group may have members, whose commits need not wait for a single command.
     if (deletes_atomically(group, partitions.size())) {
         // A member gets its assignment only after the group is persisted, which voids the command.
@@ -245,6 +336,10 @@ void ClusterOffsets::forget_offsets(std::string_view group, std::vector<TopicPar
 }
 
 GroupSteps ClusterOffsets::plan(const std::string& group, const GroupOperation& operation) {
+    // A log needs no stored operation for its consumer groups, but finishes those of the
+    // controller.
+    if (operation.kind == GroupOperation::Kind::kDeleteGroup && is_in_a_log(group))
+        return {[this, group](const StatusCallback& done) { forget_group(group, done); }};
     if (operation.kind == GroupOperation::Kind::kDeleteGroup)
         // The offsets are looked up last, because earlier commits and transactions may add some.
         return {[this, group](const StatusCallback& done) { kept_.keep(group, "", done); },
@@ -260,6 +355,10 @@ GroupSteps ClusterOffsets::plan(const std::string& group, const GroupOperation& 
     std::vector<cluster::TopicId> ids;
     ids.reserve(operation.offsets.size());
     for (const auto& [id, offset] : operation.offsets) ids.push_back(id);
+    if (is_in_a_log(group))
+        return {[this, group, ids](const StatusCallback& done) {
+            core_.log_offsets->forget_offsets(group, ids, done);
+        }};
     return {[this, group, ids](const StatusCallback& done) { discard_pending(group, ids, done); },
             [this, group, ids](const StatusCallback& done) { delete_cursors(group, ids, done); }};
 }
@@ -268,6 +367,8 @@ void ClusterOffsets::expire_offsets(std::string_view group,
                                     const std::vector<TopicPartition>& places,
                                     std::function<void(const Result<std::size_t>&)> done) {
     if (core_.is_closed) return done(broker_closed());
+    if (is_in_a_log(group))
+        return core_.log_offsets->expire_offsets(group, ids_of(places), std::move(done));
     if (is_shared(group) || transactions_.is_loading() || operations_.is_running(group))
         return done(Error{Errc::kBusy, "cannot expire offsets: the coordinator is not ready"});
     cluster::GroupOffsetChanges changes{.group = std::string(group),
@@ -312,7 +413,8 @@ void ClusterOffsets::delete_cursors(const std::string& group,
 
 // A group that was loaded during its deletion would stay in memory afterwards.
 std::string ClusterOffsets::kept_group(std::string_view group) const {
-    return operations_.is_deleting_consumer_group(group) ? "" : kept_.find(group);
+    if (operations_.is_deleting_consumer_group(group)) return {};
+    return is_in_a_log(group) ? core_.log_offsets->kept_group(group) : kept_.find(group);
 }
 
 std::optional<CommittedOffset> ClusterOffsets::committed(std::string_view group,
@@ -320,6 +422,7 @@ std::optional<CommittedOffset> ClusterOffsets::committed(std::string_view group,
                                                          std::int32_t partition) const {
     const cluster::Topic* found = core_.find(topic, partition);
     if (found == nullptr) return std::nullopt;
+    if (is_in_a_log(group)) return core_.log_offsets->committed(group, found->id);
     const auto cursor = found->cursors.find(std::string(group));
     if (cursor == found->cursors.end()) return std::nullopt;
     return committed_of(cursor->second);
@@ -336,6 +439,18 @@ const std::vector<cluster::TopicId>& ClusterOffsets::partitions_of(std::string_v
 std::optional<std::uint64_t> ClusterOffsets::read_page(std::string_view group,
                                                        std::uint64_t position,
                                                        std::vector<OffsetCommit>& page) const {
+    if (is_in_a_log(group)) {
+        std::optional<std::uint64_t> next;
+        const std::size_t full = page.size() + kOffsetsPerPage;
+        const auto add = [&](const cluster::Topic& partition, CommittedOffset committed) {
+            if (page.size() == full) next = partition.id;
+            if (const auto place = parse_cluster_topic(partition.name); place && !next)
+                page.push_back({std::string(place->topic), place->partition, std::move(committed)});
+            return !next;
+        };
+        core_.log_offsets->visit_offsets(group, position, add);
+        return next;
+    }
     const std::string consumer(group);
     const std::vector<cluster::TopicId>& partitions = partitions_of(group);
     auto next = std::ranges::lower_bound(partitions, position);
@@ -363,23 +478,36 @@ std::vector<OffsetCommit> ClusterOffsets::of_group(std::string_view group) const
 }
 
 bool ClusterOffsets::has_offsets(std::string_view group) const {
-    return std::ranges::any_of(partitions_of(group),
-                               [&](cluster::TopicId id) { return core_.topic(id) != nullptr; });
+    if (!is_in_a_log(group))
+        return std::ranges::any_of(partitions_of(group),
+                                   [&](cluster::TopicId id) { return core_.topic(id) != nullptr; });
+    bool has_any = false;
+    core_.log_offsets->visit_offsets(group, 0, [&](const cluster::Topic&, const CommittedOffset&) {
+        has_any = true;
+        return false;
+    });
+    return has_any;
 }
 
 std::uint64_t ClusterOffsets::offset_count() const {
+    if (core_.has_group_logs) return core_.log_offsets->offset_count();
     return core_.state().data().group_index.offset_count();
 }
 
 std::vector<std::string> ClusterOffsets::groups() const {
     std::vector<std::string> names;
-    for (const auto& [name, entry] : core_.state().data().group_index.groups())
-        if (has_offsets(name)) names.push_back(name);
+    for (std::optional<std::string> name = ""; name; name = group_after(*name))
+        if (has_offsets(*name)) names.push_back(*name);
     return names;
 }
 
 std::optional<std::string> ClusterOffsets::group_after(std::string_view after) const {
-    std::optional<std::string> first = kept_.group_after(after);
+    std::optional<std::string> first;
+    if (core_.has_group_logs) {
+        lower_to_next_key(first, core_.log_offsets->groups(), after);
+        return first;
+    }
+    first = kept_.group_after(after);
     lower_to_next_key(first, core_.state().data().group_index.groups(), after);
     return first;
 }
@@ -389,15 +517,53 @@ bool ClusterOffsets::expires_by_default() const {
 }
 
 bool ClusterOffsets::has_pending_offsets(std::string_view group) const {
+    if (is_in_a_log(group)) return !core_.log_offsets->pending_partitions(group).empty();
     return !transactions_.pending_offsets().partitions_of(std::string(group)).empty();
+}
+
+std::optional<TransactionCoordinator::Places> ClusterOffsets::unstable(
+    std::string_view group) const {
+    if (!is_in_a_log(group)) return transactions_.unstable(std::string(group));
+    if (!coordinates(group)) return std::nullopt;
+    TransactionCoordinator::Places places;
+    for (const cluster::TopicId id : core_.log_offsets->pending_partitions(group))
+        if (const cluster::Topic* const partition = core_.topic(id))
+            if (const auto place = parse_cluster_topic(partition->name))
+                places.emplace(place->topic, place->partition);
+    return places;
+}
+
+bool ClusterOffsets::has_running_operation(std::string_view group) const {
+    return operations_.is_running(group) || core_.log_offsets->is_deleting(group);
 }
 
 // --- coordinating ---
 
-Status ClusterOffsets::coordinates() const {
+// Every broker rejects the empty group id itself.
+Status ClusterOffsets::coordinates(std::string_view group) const {
+    if (!core_.has_group_logs) return controls();
+    return is_shared(group) && !core_.is_closed ? Status() : core_.log_offsets->coordinates(group);
+}
+
+// No broker lists the groups of a log without a leader, so the controller says that some are
+// missing.
+Status ClusterOffsets::lists_groups() const {
+    if (!core_.has_group_logs) return controls();
+    WALRUS_RETURN_IF_ERROR(core_.log_offsets->has_loaded_all());
+    if (core_.group_mover->is_any_waiting())
+        return Error{Errc::kBusy, "consumer groups are being moved to their coordinators"};
+    if (core_.member->controller() != core_.self()) return {};
+    for (std::uint32_t number = 1; number <= cluster::kCoordinatorLogs; ++number)
+        if (const cluster::Topic* const log = core_.coordinators->partition(number);
+            log != nullptr && core_.leader_of(*log) == cluster::kNobody)
+            return Error{Errc::kBusy, fmt::format("the log {} has no leader", log->name)};
+    return {};
+}
+
+Status ClusterOffsets::controls() const {
     if (core_.is_closed) return broker_closed();
     if (core_.member->controller() != core_.self())
-        return Error{Errc::kNotLeader, "this broker is not the group coordinator"};
+        return Error{Errc::kNotLeader, "this broker is not the controller"};
     if (!loaded_)
         return Error{Errc::kBusy, "the group coordinator is loading the committed offsets"};
     return {};
@@ -406,11 +572,28 @@ Status ClusterOffsets::coordinates() const {
 void ClusterOffsets::controller_changed() {
     ++reign_;
     loaded_ = false;
-    operations_.stop({Errc::kFenced, "cannot change the group: the coordinator has changed"});
-    kept_.controller_changed();
-    // A commit that was proposed later could replace what the next coordinator has committed.
-    writer_.fail_queued({Errc::kFenced, "cannot change offsets: the coordinator has changed"});
+    if (!core_.has_group_logs) stop_coordinating();
     if (!core_.is_closed && core_.member->controller() == core_.self()) load();
+}
+
+void ClusterOffsets::stop_coordinating() {
+    operations_.stop(kAllLogs, group_coordinator_changed());
+    kept_.fence(kAllLogs);
+    // A commit that was proposed later could replace what the next coordinator has committed.
+    writer_.fail_queued(group_coordinator_changed());
+}
+
+void ClusterOffsets::groups_moved() {
+    stop_coordinating();
+    for (std::uint32_t log = 1; log <= cluster::kCoordinatorLogs; ++log)
+        if (core_.coordinators->leads(log)) operations_.resume(log);
+}
+
+// The leadership is an entry of the metadata, so the leader has all commands of earlier leaders.
+void ClusterOffsets::leadership_changed(std::uint32_t log) {
+    if (!core_.has_group_logs) return;
+    core_.coordinators->leads(log) ? operations_.resume(log)
+                                   : operations_.stop(log, group_coordinator_changed());
 }
 
 // Offsets that an earlier coordinator committed must be known here before any is told.
@@ -419,7 +602,8 @@ void ClusterOffsets::load() {
         if (reign != reign_ || core_.is_closed) return;
         if (status) {
             loaded_ = true;
-            return operations_.resume();
+            if (!core_.has_group_logs) operations_.resume(kAllLogs);
+            return;
         }
         core_.loop.cancel(retry_);
         retry_ = core_.loop.after_ms(kLoadRetryMs, [this, reign] {
@@ -431,7 +615,7 @@ void ClusterOffsets::load() {
 
 void ClusterOffsets::close() {
     ++reign_;
-    operations_.stop(broker_closed());
+    operations_.stop(kAllLogs, broker_closed());
     kept_.close();
     writer_.fail_queued(broker_closed());
     for (Part& part : std::exchange(waiting_, {})) part.job->end_part(broker_closed());

@@ -1,10 +1,11 @@
-// ClusterOffsets: what groups have read, as cursors of the metadata log; the group's name is the
-// cursor's consumer.
+// ClusterOffsets: the committed offsets of consumer groups, and the text protocol's shared cursor.
 //
-// The OffsetWriter changes the offsets of consumer groups.  The shared cursor (group "") belongs to
-// one run of one broker, which takes it with acquire().  A commit of another broker fails, so that
-// a record is never delivered twice.  Commits that arrive while one is in flight share the next
-// command.
+// From cluster::kGroupLogsNote on, LogOffsets has the groups.  Until then, which includes a cluster
+// of the previous release, their offsets are cursors of the metadata that the OffsetWriter changes.
+//
+// The shared cursor (group "") is always in the metadata.  It belongs to one run of one broker,
+// which takes it with acquire().  A commit of another broker fails, so that a record is never
+// delivered twice.  Commits that arrive while one is in flight share the next command.
 #pragma once
 
 #include <cstdint>
@@ -46,7 +47,10 @@ public:
     std::uint64_t offset_count() const override;
     std::vector<std::string> groups() const override;
     std::optional<std::string> group_after(std::string_view after) const override;
+    std::optional<std::set<std::pair<std::string, std::int32_t>>> unstable(
+        std::string_view group) const override;
     bool has_pending_offsets(std::string_view group) const override;
+    void commit_in_transaction(TransactionalCommit commit) override;
     void forget_group(std::string_view group, StatusCallback done) override;
     void forget_offsets(std::string_view group, std::vector<TopicPartition> places,
                         StatusCallback done) override;
@@ -55,21 +59,20 @@ public:
     bool expires_by_default() const override;
     void acquire(std::string_view group, std::string_view topic, std::int32_t partition,
                  StatusCallback done) override;
-    void keep_group(std::string_view group, std::string image, StatusCallback done) override {
-        kept_.keep(group, std::move(image), std::move(done));
-    }
+    void keep_group(std::string_view group, std::string image, StatusCallback done) override;
     std::string kept_group(std::string_view group) const override;
-    void append_group(std::string_view group, std::string_view bytes,
-                      StatusCallback done) override {
-        kept_.append(group, bytes, std::move(done));
-    }
-    Status coordinates() const override;
-    bool has_running_operation(std::string_view group) const override {
-        return operations_.is_running(group);
-    }
+    void append_group(std::string_view group, std::string_view bytes, StatusCallback done) override;
+    Status controls() const override;
+    Status coordinates(std::string_view group) const override;
+    Status lists_groups() const override;
+    bool has_running_operation(std::string_view group) const override;
 
-    // This node leads the metadata log, or no longer.
+    // This broker has become the controller, or has ceased to be it.
     void controller_changed();
+    // MainCore::has_group_logs has become true.
+    void groups_moved();
+    // This broker has begun or ceased to lead the coordinator log.
+    void leadership_changed(std::uint32_t log);
     void close();
 
 private:
@@ -81,6 +84,13 @@ private:
         CommittedOffset committed = {};
     };
 
+    bool is_in_a_log(std::string_view group) const {
+        return core_.has_group_logs && !group.empty();
+    }
+    // Returns the ids of those partitions that exist.
+    std::vector<cluster::TopicId> ids_of(const std::vector<TopicPartition>& places) const;
+    // Fails what this broker has begun for groups as the controller.
+    void stop_coordinating();
     // Returns the partitions that the index lists for the group.  Some may have been deleted.
     const std::vector<cluster::TopicId>& partitions_of(std::string_view group) const;
     void flush();

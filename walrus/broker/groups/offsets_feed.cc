@@ -1,5 +1,9 @@
 #include "walrus/broker/groups/offsets_feed.h"
 
+#include "walrus/broker/call_codec.h"
+#include "walrus/broker/groups/group_types.h"
+#include "walrus/broker/groups/logs/log_offsets.h"
+#include "walrus/broker/outcomes.h"
 #include "walrus/protocol/kafka/wire.h"
 #include "walrus/records/record_batch_builder.h"
 
@@ -27,47 +31,56 @@ void OffsetsFeed::wait() {
     core_.later([self = shared_from_this()] { self->look(); }, 1'000);
 }
 
+std::optional<std::pair<std::string, std::uint64_t>> OffsetsFeed::next_group(
+    const std::string& after) const {
+    if (core_.has_group_logs) {
+        const LogOffsets::KnownGroups& groups = core_.log_offsets->groups();
+        const auto next = groups.upper_bound(after);
+        if (next == groups.end()) return std::nullopt;
+        return std::pair(next->first, next->second.changed);
+    }
+    const cluster::GroupIndex::Groups& groups = core_.state().data().group_index.groups();
+    const auto next = groups.upper_bound(after);
+    if (next == groups.end()) return std::nullopt;
+    // The deletion of a partition changes only the number of partitions.
+    constexpr int kCountBits = 20;
+    return std::pair(next->first,
+                     ~((next->second.changed << kCountBits) + next->second.partitions.size()));
+}
+
 void OffsetsFeed::look() {
     const auto partition = partition_.lock();
-    if (partition == nullptr || core_.is_closed) return;
-    if (is_forgetting_ || !partition->is_led_here()) return forget();
-    const cluster::GroupIndex::Groups& groups = core_.state().data().group_index.groups();
-    auto current = groups.upper_bound(group_);
-    auto known = known_.upper_bound(group_);
+    const cluster::Topic* const target =
+        partition == nullptr ? nullptr : core_.topic(partition->place().topic);
+    if (target == nullptr) return;
+    const bool writes_any = core_.has_group_logs || partition->is_led_here();
     for (std::size_t work = 0; work < kFeedSliceOffsets; ++work) {
-        const bool has_current = current != groups.end();
-        if (!has_current && known == known_.end()) {
-            group_.clear();
-            break;
-        }
-        if (has_current && (known == known_.end() || current->first < known->first))
-            known = known_.emplace_hint(known, current->first, Known());
-        group_ = known->first;
-        if (!has_current || current->first != group_) {
-            work += compare(group_, known->second);
-            known = known_.erase(known);
+        const auto current = writes_any ? next_group(group_) : std::nullopt;
+        std::optional<std::string> next = current ? std::optional(current->first) : std::nullopt;
+        lower_to_next_key(next, known_, group_);
+        group_ = next.value_or("");
+        if (!next) break;
+        if (core_.has_group_logs ? !offsets_.coordinates(group_) : !writes_any) {
+            work += forget(group_);
             continue;
         }
-        Known& last = known++->second;
-        const cluster::GroupIndex::Group& entry = current++->second;
-        if (last.changed == entry.changed && last.partitions == entry.partitions.size()) continue;
-        last.changed = entry.changed;
-        last.partitions = entry.partitions.size();
-        work += compare(group_, last);
+        Known& known = known_[group_];
+        const bool exists = current && current->first == group_;
+        const std::uint32_t epoch = target->last().leader_epoch;
+        if (std::exchange(known.leader_epoch, epoch) != epoch)
+            for (auto& [key, hash] : known.value_hashes) hash = known.version = 0;
+        if (exists && std::exchange(known.version, current->second) == current->second) continue;
+        work += compare(group_, known);
+        if (!exists) known_.erase(group_);
     }
     send();
 }
 
-void OffsetsFeed::forget() {
-    group_.clear();
-    unsent_.clear();
-    for (std::size_t work = 0; work < kFeedSliceOffsets && !known_.empty(); ++work) {
-        work += known_.begin()->second.value_hashes.size();
-        known_.erase(known_.begin());
-    }
-    is_forgetting_ = !known_.empty();
-    if (!is_forgetting_) return wait();
-    core_.later([self = shared_from_this()] { self->look(); });
+std::size_t OffsetsFeed::forget(const std::string& group) {
+    const auto known = known_.extract(group);
+    if (known.empty()) return 0;
+    for (const auto& [key, hash] : known.mapped().value_hashes) unsent_.erase(key);
+    return known.mapped().value_hashes.size();
 }
 
 std::size_t OffsetsFeed::compare(const std::string& group, Known& known) {
@@ -86,7 +99,11 @@ std::size_t OffsetsFeed::compare(const std::string& group, Known& known) {
 void OffsetsFeed::send() {
     constexpr std::size_t kBatchBytes = 64 << 10;
     const auto partition = partition_.lock();
-    if (partition == nullptr || (unsent_.empty() && group_.empty())) return wait();
+    const cluster::Topic* const target =
+        partition == nullptr ? nullptr : core_.topic(partition->place().topic);
+    if (target == nullptr || core_.leader_of(*target) == cluster::kNobody ||
+        (unsent_.empty() && group_.empty()))
+        return wait();
     if (unsent_.empty()) return core_.later([self = shared_from_this()] { self->look(); });
     records::RecordBatchBuilder builder;
     auto end = unsent_.begin();
@@ -97,14 +114,18 @@ void OffsetsFeed::send() {
         if (!end->second.empty()) record.value = as_bytes(end->second);
         builder.add(record);
     }
-    cluster::Batch batch{.records = static_cast<std::uint32_t>(builder.record_count())};
-    batch.data = Payload(std::move(builder).finish());
-    partition->append(std::move(batch),
-                      [self = shared_from_this(), end](const AppendResult& result) {
-                          if (result.outcome != AppendOutcome::kAppended) return self->wait();
-                          self->unsent_.erase(self->unsent_.begin(), end);
-                          self->core_.later([self] { self->send(); });
-                      });
+    AppendCall call{partition->place().topic,
+                    {.records = static_cast<std::uint32_t>(builder.record_count())}};
+    call.batch.data = Payload(std::move(builder).finish());
+    core_.member->call(core_.leader_of(*target), encode_call(call), core_.options.call_timeout_ms,
+                       [self = shared_from_this(), alive = std::weak_ptr(core_.alive),
+                        end](const Result<std::string>& bytes) {
+                           if (alive.expired()) return;
+                           if (append_answer(bytes).outcome != AppendOutcome::kAppended)
+                               return self->wait();
+                           self->unsent_.erase(self->unsent_.begin(), end);
+                           self->core_.later([self] { self->send(); });
+                       });
 }
 
 }  // namespace walrus::broker

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "walrus/broker/coordinator/coordinator_runtime.h"
+#include "walrus/broker/groups/logs/log_offsets.h"
 #include "walrus/broker/mutants.h"
 #include "walrus/cluster/metadata/coordinator_logs.h"
 #include "walrus/cluster/metadata/share_state.h"
@@ -51,7 +53,10 @@ void ClusterCut::check_leaders(cluster::TopicId next, std::size_t cost) {
     for (std::size_t i = 0; i < kCutStepCost && at != topics.end(); ++i, ++at) {
         const cluster::Topic& topic = at->second;
         cost += cut_cost(topic);
-        if (cluster::is_hidden(topic) || core_.leader_of(topic) != cluster::kNobody) continue;
+        const bool has_offsets = core_.has_group_logs && cluster::is_coordinator_log(topic);
+        if ((cluster::is_hidden(topic) && !has_offsets) ||
+            core_.leader_of(topic) != cluster::kNobody)
+            continue;
         if (!must_finish_)
             return end(Error{Errc::kBusy, fmt::format("partition {} has no leader", topic.name)});
         offline_.insert(topic.id);
@@ -59,6 +64,8 @@ void ClusterCut::check_leaders(cluster::TopicId next, std::size_t cost) {
     if (at != topics.end())
         return core_.later(
             scope_.guard([this, next = at->first, cost] { check_leaders(next, cost); }));
+    // The other brokers have about as many offsets in their logs as this one.
+    cost += core_.log_offsets->offset_count() * core_.state().data().nodes.size() / 10;
     const std::uint64_t hold_ms = kCommitHoldMs + cost / 25;
     deadline_ms_ = core_.loop.now_ms() + hold_ms + kCutTimeoutMs;
     if (mutant_on(Mutant::kCheckpointIgnoresCommits)) return copy_offsets(0);
@@ -71,7 +78,13 @@ bool ClusterCut::are_commits_settled(ErrorCode error) {
     if (error != ErrorCode::kConcurrentTransactions || offline_.empty())
         return error == ErrorCode::kNone;
     for (const Transaction* const each : transactions_.committing()) {
-        if (std::ranges::none_of(each->partitions, [&](auto id) { return offline_.contains(id); }))
+        const auto has_offline_log = [&](const std::string& group) {
+            const cluster::Topic* const log = core_.coordinators->log_of(group);
+            return log != nullptr && offline_.contains(log->id);
+        };
+        if (std::ranges::none_of(each->partitions,
+                                 [&](auto id) { return offline_.contains(id); }) &&
+            !(each->groups && std::ranges::any_of(*each->groups, has_offline_log)))
             return false;
         half_committed_.insert(each->partitions.begin(), each->partitions.end());
     }
@@ -137,8 +150,34 @@ void ClusterCut::copy_offsets(cluster::TopicId next) {
         entries_[topic.id].is_offline = offline_.contains(topic.id);
         if (!offline_.contains(topic.id)) missing_.insert(missing_.end(), topic.id);
     }
-    if (at == topics.end()) return read_share_states();
-    core_.later(scope_.guard([this, next = at->first] { copy_offsets(next); }));
+    if (at != topics.end())
+        return core_.later(scope_.guard([this, next = at->first] { copy_offsets(next); }));
+    if (!core_.has_group_logs) return read_share_states();
+    scan_ = std::make_shared<OffsetScan>(core_, std::nullopt);
+    read_logged_offsets();
+}
+
+void ClusterCut::read_logged_offsets() {
+    auto on_slice = [this, began_ms = core_.loop.now_ms()](std::vector<ScannedOffset> slice) {
+        deadline_ms_ += core_.loop.now_ms() - began_ms;
+        if (!scan_->status() && !must_finish_) return end(scan_->status().error());
+        for (ScannedOffset& each : slice) {
+            const auto entry = entries_.find(each.partition);
+            if (entry == entries_.end() || each.group.empty()) continue;
+            const CommittedOffset& committed = each.commit.committed;
+            entry->second.partition.cursors[std::move(each.group)] = {
+                .offset = committed.offset,
+                .note = note_of(committed),
+                .expire_time_ms = committed.expire_time_ms};
+        }
+        if (!scan_->is_finished())
+            return core_.later(scope_.guard([this] { read_logged_offsets(); }));
+        if (!scan_->status())
+            for (auto& [id, entry] : entries_)
+                entry.partition.incomplete_reason = "the offsets of some groups are offline";
+        read_share_states();
+    };
+    scan_->next(scope_.guard(std::move(on_slice)));
 }
 
 // A base state is behind the group, so it loses no record, but the group repeats some.

@@ -14,6 +14,7 @@
 #include "walrus/broker/call_codec.h"
 #include "walrus/broker/cancel_scope.h"
 #include "walrus/broker/core.h"
+#include "walrus/broker/groups/logs/offset_scan.h"
 #include "walrus/broker/remote/checkpoint_format.h"
 #include "walrus/broker/share/state_client.h"
 #include "walrus/broker/transactions/transaction_coordinator.h"
@@ -53,6 +54,9 @@ private:
     // partitions of those transactions.
     bool are_commits_settled(ErrorCode error);
     void copy_offsets(cluster::TopicId next);
+    // Adds the offsets of the groups in coordinator logs.  An offset that has moved there since
+    // copy_offsets() is found in one place or in both, and the log has the later value.
+    void read_logged_offsets();
     // Replaces the continued states of share groups with those of the coordinator logs.
     void read_share_states();
     void ask_leaders();
@@ -74,6 +78,7 @@ private:
     std::set<cluster::TopicId> offline_;
     std::set<cluster::TopicId> half_committed_;
     std::size_t running_calls_ = 0;
+    std::shared_ptr<OffsetScan> scan_;
     CancelScope scope_{*this};
 };
 

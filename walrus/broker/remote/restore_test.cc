@@ -25,7 +25,7 @@ TEST_F(Restore, RecordsOffsetsAndConfigsReturnAndTheLogContinues) {
     old_.make("empty");
     Texts tiered = old_.fill("tiered", 47);
     const Texts plain = old_.fill("plain", 5);
-    ASSERT_TRUE(old_.world_.commit(old_.world_.controller(), "readers", "plain", 3));
+    ASSERT_TRUE(old_.world_.commit("readers", "plain", 3));
     ASSERT_TRUE(old_.await_offload("tiered", 30));
     ASSERT_NE(old_.checkpoint(), 0U);
     old_.fill("plain", 2, 5);
@@ -34,8 +34,7 @@ TEST_F(Restore, RecordsOffsetsAndConfigsReturnAndTheLogContinues) {
     World& world = next->world_;
     EXPECT_EQ(next->committed("plain"), plain);
     EXPECT_EQ(next->committed("empty"), Texts());
-    EXPECT_EQ(world[world.controller()].offsets().committed("readers", "plain", 0)->offset,
-              Offset{3});
+    EXPECT_EQ(world.offsets("readers").committed("readers", "plain", 0)->offset, Offset{3});
     EXPECT_EQ(next->topic("plain").config.max_message_bytes, 5'000U);
     EXPECT_EQ(world[1].topic_uuid("plain"), old_.world_[1].topic_uuid("plain"));
     EXPECT_GT(next->led("plain").client_epoch(), old_.led("plain").client_epoch());
@@ -94,7 +93,7 @@ TEST_F(Restore, AnOpenTransactionIsAbortedAndThoseAroundItAreWhole) {
     for (int restores = 0; restores < 2; ++restores) {
         EXPECT_EQ(next->committed("a"), Texts{"done"});
         EXPECT_EQ(next->committed("b"), Texts{"done"});
-        EXPECT_TRUE(next->topic("a").cursors.empty());
+        EXPECT_TRUE(next->world_.offsets("g").of_group("g").empty());
         EXPECT_GT(next->init("open").producer, aborted.producer);
         ASSERT_NE(next->checkpoint(), 0U);
         next = restore();
@@ -106,7 +105,7 @@ TEST_F(Restore, AGroupFindsTheRecordsThatItHadNotReadAtTheCut) {
     old_.make("out");
     const Texts input = old_.fill("t", 5);
     World& world = old_.world_;
-    ASSERT_TRUE(world.commit(world.controller(), "streams", "t", 2));
+    ASSERT_TRUE(world.commit("streams", "t", 2));
     bucket_.store.fault_of = [](const std::string& key) {
         using Fault = testing::MemoryObjectStore::Fault;
         return key.starts_with("objects/") ? Fault::kRejected : Fault::kNone;
@@ -116,14 +115,14 @@ TEST_F(Restore, AGroupFindsTheRecordsThatItHadNotReadAtTheCut) {
         world.run_until([&] { return old_.status().checkpoint_progress.starts_with("waiting"); }));
     const std::string earlier = old_.status().last_checkpoint;
     old_.fill("out", 3, 2);
-    ASSERT_TRUE(world.commit(world.controller(), "streams", "t", 5));
+    ASSERT_TRUE(world.commit("streams", "t", 5));
     old_.view("t").delete_records(Offset{5}, [](const Status&) {});
     world.run_for(1'000);
     bucket_.set_down(false);
     ASSERT_TRUE(world.run_until([&] { return old_.status().last_checkpoint != earlier; }));
     const auto next = restore({});
     EXPECT_EQ(next->committed("out"), Texts());
-    EXPECT_EQ(next->topic("t").cursors.at("streams").offset, Offset{2});
+    EXPECT_EQ(next->world_.offsets("streams").committed("streams", "t", 0)->offset, Offset{2});
     EXPECT_EQ(next->committed("t"), input);
 }
 

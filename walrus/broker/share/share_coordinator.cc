@@ -76,9 +76,10 @@ std::optional<std::string> ShareCoordinator::group_after(std::string_view after)
 
 // --- members ---
 
-void ShareCoordinator::controller_changed() {
-    groups_.clear();
-    controller_since_ms_ = context_.core.loop.now_ms();
+void ShareCoordinator::forget_members(std::uint32_t log) {
+    std::erase_if(groups_, [log](const auto& each) { return is_in_log(each.first, log); });
+    if (log == kAllLogs) coordinator_since_ms_.fill(context_.core.loop.now_ms());
+    coordinator_since_ms_.at(log) = context_.core.loop.now_ms();
 }
 
 std::shared_ptr<ShareCoordinator::Loaded> ShareCoordinator::load(const std::string& group) {
@@ -88,7 +89,8 @@ std::shared_ptr<ShareCoordinator::Loaded> ShareCoordinator::load(const std::stri
     if (slot == nullptr)
         slot = std::make_shared<Loaded>(
             Loaded{{context_.core.state().note(cluster::share_members_note(group)).text,
-                    controller_since_ms_ + context_.config_of(group).session_ms}});
+                    coordinator_since_ms_.at(cluster::coordinator_log_number(group)) +
+                        context_.config_of(group).session_ms}});
     std::shared_ptr<Loaded> loaded = slot;
     loaded->group.expire_members(now_ms);
     store_members(group, loaded);
@@ -115,7 +117,7 @@ void ShareCoordinator::store_members(const std::string& group,
             std::string text = current->group.stored();
             if (text.size() > kShareCommandBytes || !context_.admit_state(group)) text.clear();
             write_share_entries(
-                context_.core, {{cluster::share_members_note(group), std::move(text)}},
+                context_.core, group, {{cluster::share_members_note(group), std::move(text)}},
                 [this, group, weak, epoch = current->group.epoch()](const Status& status) {
                     const std::shared_ptr<Loaded> written = weak.lock();
                     if (written == nullptr) return;

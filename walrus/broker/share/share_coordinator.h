@@ -1,6 +1,7 @@
 // ShareCoordinator: the members of share groups, and the administration of their stored states.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -11,6 +12,7 @@
 
 #include "walrus/broker/share/share_group.h"
 #include "walrus/cluster/metadata/command.h"
+#include "walrus/cluster/metadata/coordinator_logs.h"
 
 namespace walrus::broker {
 
@@ -25,8 +27,8 @@ struct ShareOffset {
     std::int32_t leader_epoch = 0;
 };
 
-// Used on the main loop.  It acts only on the controller, and the caller must have checked with
-// GroupCoordinator::refusal() that this broker coordinates groups.  `context` must outlive it.
+// Used on the main loop.  The caller must have checked with GroupCoordinator::ownership() that
+// this broker coordinates the group.  `context` must outlive it.
 class ShareCoordinator {
 public:
     using Done = std::function<void(ErrorCode)>;
@@ -60,7 +62,8 @@ public:
 
     // Removes the members whose sessions have expired, and unloads the groups without members.
     void expire_members();
-    void controller_changed();
+    // Unloads the groups of a coordinator log, or of kAllLogs, whose coordinator has changed.
+    void forget_members(std::uint32_t log);
 
 private:
     struct Loaded {
@@ -83,7 +86,8 @@ private:
 
     ShareContext& context_;
     std::map<std::string, std::shared_ptr<Loaded>> groups_;
-    std::uint64_t controller_since_ms_ = 0;  // The sessions of the stored members begin then.
+    // By coordinator log.  The sessions of the stored members begin then.
+    std::array<std::uint64_t, cluster::kCoordinatorLogs + 1> coordinator_since_ms_ = {};
 };
 
 }  // namespace walrus::broker

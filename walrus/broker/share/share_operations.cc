@@ -64,16 +64,17 @@ GroupSteps plan_share_operation(MainCore& core, const std::string& group,
         const bool deletes_group = is_deletion && &each == &slices.back();
         steps.emplace_back(
             [&core, group, slice = std::move(each), deletes_group](StatusCallback done) {
-                write_share_entries(core, entries_of_slice(group, slice, deletes_group),
+                write_share_entries(core, group, entries_of_slice(group, slice, deletes_group),
                                     std::move(done));
             });
     }
     return steps;
 }
 
-void write_share_entries(MainCore& core, std::vector<cluster::Note> notes, StatusCallback done) {
-    core.cluster_member->propose_in_term(
-        core.cluster_member->controller_term(), cluster::SetNotes{std::move(notes)},
+void write_share_entries(MainCore& core, const std::string& group, std::vector<cluster::Note> notes,
+                         StatusCallback done) {
+    propose_group_entries(
+        core, group, std::move(notes),
         [alive = std::weak_ptr(core.alive),
          done = std::move(done)](const Result<cluster::CommandResult>& result) {
             if (alive.expired()) return;

@@ -18,7 +18,8 @@ std::size_t share_partitions_per_command(const std::string& group);
 GroupSteps plan_share_operation(MainCore& core, const std::string& group,
                                 const GroupOperation& operation);
 
-// Changes the entries with one command.  Fails unless this broker is the controller.
-void write_share_entries(MainCore& core, std::vector<cluster::Note> notes, StatusCallback done);
+// Changes the entries with one command.  Fails unless this broker coordinates the group.
+void write_share_entries(MainCore& core, const std::string& group, std::vector<cluster::Note> notes,
+                         StatusCallback done);
 
 }  // namespace walrus::broker

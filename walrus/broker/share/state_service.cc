@@ -79,7 +79,8 @@ void serve_share_states(MainCore& core, const ShareStatesCall& call,
          done = std::move(done)](const Status& status) mutable {
             if (alive.expired()) return;
             if (!status) return done(status);
-            core.coordinators->submit(log, std::move(operation), std::move(done));
+            core.coordinators->submit(core.coordinators->number_of(log), std::move(operation),
+                                      std::move(done));
         });
 }
 

@@ -10,6 +10,7 @@
 
 #include "walrus/broker/broker.h"
 #include "walrus/broker/groups/group_types.h"
+#include "walrus/broker/transactions/transaction_types.h"
 #include "walrus/broker/upgrade/group_offsets.h"
 #include "walrus/net/loop.h"
 
@@ -44,6 +45,13 @@ public:
         return names;
     }
     bool has_pending_offsets(std::string_view /*group*/) const override { return false; }
+    std::optional<std::set<std::pair<std::string, std::int32_t>>> unstable(
+        std::string_view /*group*/) const override {
+        return std::nullopt;
+    }
+    void commit_in_transaction(TransactionalCommit commit) override {
+        commit.done(ErrorCode::kInvalidTxnState);
+    }
     bool has_running_operation(std::string_view) const override { return false; }
     void forget_group(std::string_view group, StatusCallback done) override {
         write({.kind = OffsetRecordKind::kForgetGroup, .name = std::string(group)},
@@ -106,7 +114,9 @@ public:
                  StatusCallback done) override {
         done({});
     }
-    Status coordinates() const override { return coordinator_status; }
+    Status controls() const override { return coordinator_status; }
+    Status coordinates(std::string_view /*group*/) const override { return coordinator_status; }
+    Status lists_groups() const override { return coordinator_status; }
 
     Status commit_status = {};  // An error makes every commit fail.
     Status keep_status = {};    // An error makes every keep_group() fail.

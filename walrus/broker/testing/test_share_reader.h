@@ -76,7 +76,7 @@ private:
     }
     const cluster::ClusterState& metadata() { return world_.member(world_.controller()).state(); }
     ShareCoordinator& coordinator() {
-        return world_[world_.controller()].share_groups()->coordinator();
+        return world_[world_.coordinator(group_)].share_groups()->coordinator();
     }
 
     SharePartitionResult send(std::int32_t records,

@@ -49,8 +49,9 @@ protected:
                 if (now.producer > 0) who = now;
             });
             WALRUS_ASSERT(world_.run_until([&] { return error.has_value(); }));
-            const bool again =
-                error == ErrorCode::kNotCoordinator || error == ErrorCode::kConcurrentTransactions;
+            const bool again = error == ErrorCode::kCoordinatorLoadInProgress ||
+                               error == ErrorCode::kNotCoordinator ||
+                               error == ErrorCode::kConcurrentTransactions;
             if (!again || tries == 200) return *error;
             world_.run_for(50);
         }
@@ -69,8 +70,14 @@ protected:
     }
     ErrorCode add_offset(Transactor who, const std::string& group, const std::string& topic,
                          std::uint64_t offset) {
+        return add_offsets(std::move(who), group, {{topic, 0, {Offset{offset}}}});
+    }
+    ErrorCode add_offsets(Transactor who, const std::string& group,
+                          const std::vector<OffsetCommit>& offsets, bool adds_group = false) {
         return ask(who, [&](auto done) {
-            coordinator().add_offsets(who, group, {{topic, 0, {Offset{offset}}}}, done);
+            world_.offsets(group).commit_in_transaction(
+                {who, group, offsets, adds_group, [] { return ErrorCode::kNone; },
+                 [done](ErrorCode error) { done(error, {}); }});
         });
     }
     ErrorCode end(Transactor who, bool commits) {

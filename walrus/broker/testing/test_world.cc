@@ -255,8 +255,11 @@ FetchedBatches World::fetch(cluster::NodeId at, const std::string& topic, Offset
         [&](auto done) { partition(at, topic)->fetch(from, 1 << 20, done); });
 }
 
-Status World::commit(cluster::NodeId at, const std::string& group, const std::string& topic,
-                     std::uint64_t offset) {
+Status World::commit(const std::string& group, const std::string& topic, std::uint64_t offset) {
+    const cluster::NodeId at = coordinator(group);
+    // The listener would wait for a topic that the coordinator does not know yet.
+    if ((*this)[at].find(topic, 0) == nullptr)
+        WALRUS_RETURN_IF_ERROR(wait_for<Status>([&](auto done) { member(at).read_barrier(done); }));
     return wait_for<Status>([&](auto done) {
         std::vector<OffsetCommit> offsets(1);
         offsets[0].topic = topic;
@@ -307,10 +310,25 @@ cluster::NodeId World::controller() {
     cluster::NodeId found = cluster::kNobody;
     const bool is_led = run_until([&] {
         for (const cluster::NodeId id : running())
-            if ((*this)[id].offsets().coordinates()) found = id;
+            if ((*this)[id].offsets().controls()) found = id;
         return found != cluster::kNobody;
     });
     WALRUS_ASSERT(is_led);
+    return found;
+}
+
+cluster::NodeId World::coordinator(const std::string& group) {
+    cluster::NodeId found = cluster::kNobody;
+    const bool is_ready = run_until([&] {
+        for (const cluster::NodeId id : running()) {
+            const GroupRouter& router = (*this)[id].group_router();
+            if (std::cmp_equal(router.coordinator_of(group), id) && router.is_settled(group) &&
+                (*this)[id].offsets().coordinates(group))
+                found = id;
+        }
+        return found != cluster::kNobody;
+    });
+    WALRUS_ASSERT(is_ready);
     return found;
 }
 

@@ -28,6 +28,11 @@ struct Consumed {
     bool operator==(const Consumed&) const = default;
 };
 
+// Returns the options of a cluster whose groups have not moved to the coordinator logs yet.
+inline ClusterBrokerOptions with_groups_in_metadata(bool is_wanted = true) {
+    return {.uses_group_logs = !is_wanted};
+}
+
 class World {
 public:
     explicit World(std::uint64_t seed) : seed_(seed) {}
@@ -83,8 +88,7 @@ public:
                        std::function<void(const AppendResult&)> done);
     Status transfer(cluster::NodeId at, const std::string& topic, cluster::NodeId to);
     FetchedBatches fetch(cluster::NodeId at, const std::string& topic, Offset from);
-    Status commit(cluster::NodeId at, const std::string& group, const std::string& topic,
-                  std::uint64_t offset);
+    Status commit(const std::string& group, const std::string& topic, std::uint64_t offset);
     Result<std::vector<ProducerInfo>> producers(Partition& partition);
     Result<Offset> end_offset(cluster::NodeId at, const std::string& topic);
     Result<TimedOffset> offset_at(cluster::NodeId at, const std::string& topic, std::int64_t time);
@@ -94,6 +98,9 @@ public:
     // One that runs and does not.
     cluster::NodeId follower(const std::string& topic);
     cluster::NodeId controller();
+    // These two wait until a running broker is ready to coordinate the group.
+    cluster::NodeId coordinator(const std::string& group);
+    OffsetStore& offsets(const std::string& group) { return (*this)[coordinator(group)].offsets(); }
     // Everything from the start to the end, from the leader.
     std::vector<Consumed> consume(const std::string& topic);
 

@@ -31,6 +31,11 @@ std::vector<std::string> OpenTransactionIndex::names_after(const cluster::Cluste
     return names;
 }
 
+cluster::Index OpenTransactionIndex::began(const cluster::ClusterState& state,
+                                           cluster::ProducerId producer) {
+    return state.note(open_transaction_note(state.note(producer_note(producer)).text)).version;
+}
+
 std::optional<cluster::Note> OpenTransactionIndex::change_for(const cluster::ClusterState& state,
                                                               const std::string& name,
                                                               bool is_unfinished) {

@@ -24,6 +24,9 @@ public:
     // Returns up to `limit` ids with an entry that follow `after` in ascending order.
     static std::vector<std::string> names_after(const cluster::ClusterState& state,
                                                 std::string_view after, std::size_t limit);
+    // Returns the index of the command that began the producer's unfinished transaction, or 0 if
+    // there is none.  It tells that transaction from all others of the producer.
+    static cluster::Index began(const cluster::ClusterState& state, cluster::ProducerId producer);
 
     // Returns the change to store together with the id's next state, if one is needed.
     static std::optional<cluster::Note> change_for(const cluster::ClusterState& state,

@@ -121,6 +121,14 @@ ErrorCode Transaction::add_offsets(const Transactor& who,
     return ErrorCode::kNone;
 }
 
+ErrorCode Transaction::join_group(const Transactor& who, const std::string& group) {
+    // Without a list of groups, an offset in no partition gets the group its marker.
+    if (!groups) return add_offsets(who, {{.consumer = group}});
+    if (const ErrorCode error = add_offsets(who, {}); error != ErrorCode::kNone) return error;
+    return std::ranges::binary_search(*groups, group) ? ErrorCode::kNone
+                                                      : ErrorCode::kInvalidTxnState;
+}
+
 ErrorCode Transaction::end(const Transactor& who, bool commits) {
     using enum TransactionState;
     // After a restart, Flink repeats a commit of end_epoch() with an older version of EndTxn.

@@ -67,12 +67,13 @@ struct Transaction {
 
     // init() has to be given a `fresh` producer id.
     bool needs_producer() const { return producer == 0 || epoch >= kLastEpoch; }
-    // The next four methods implement the TransactionCoordinator methods of the same names.
+    // The next five methods implement the TransactionCoordinator methods of the same names.
     // kConcurrentTransactions: the request must be repeated after finish().
     ErrorCode init(const Transactor& who, std::uint64_t new_timeout_ms, cluster::ProducerId fresh,
                    std::uint64_t wall_ms);
     ErrorCode add(const Transactor& who, const Participants& more, std::uint64_t wall_ms);
     ErrorCode add_offsets(const Transactor& who, const std::vector<cluster::CursorCommit>& more);
+    ErrorCode join_group(const Transactor& who, const std::string& group);
     ErrorCode end(const Transactor& who, bool commits);
     // Like end(), but also bumps the epoch, so that no delayed request reaches the next
     // transaction. An abort succeeds even if no transaction is open.

@@ -9,11 +9,13 @@
 #include "walrus/base/log.h"
 #include "walrus/broker/call_codec.h"
 #include "walrus/broker/core.h"
+#include "walrus/broker/groups/logs/group_calls.h"
 #include "walrus/broker/mutants.h"
 #include "walrus/broker/notes.h"
 #include "walrus/broker/outcomes.h"
 #include "walrus/broker/transactions/forced_abort.h"
 #include "walrus/broker/transactions/markers.h"
+#include "walrus/cluster/metadata/group_logs.h"
 #include "walrus/cluster/metadata/note_budget.h"
 #include "walrus/cluster/metadata/segment_list.h"
 
@@ -301,13 +303,7 @@ void TransactionCoordinator::advance(const std::string& name) {
     if (stage_ != Stage::kRunning || found == active_.end() || found->second.is_busy) return;
     Active& active = found->second;
     refresh(name, active);
-    if (active.stored.is_decided()) {
-        active.is_busy = true;
-        active.markers_left = active.stored.partitions.size() + 1;
-        send_markers(core_, {active.stored.partitions, active.stored.producer, active.version},
-                     scope_.token(), [this, name](std::size_t count) { on_markers(name, count); });
-        return on_markers(name, 1);
-    }
+    if (active.stored.is_decided()) return start_markers(name, active);
     if (active.requests.empty()) {
         if (active.stored.is_unfinished()) return;
         ids_.release(name);
@@ -430,6 +426,31 @@ void TransactionCoordinator::store(const std::string& name, Transaction next,
 
 // --- markers ---
 
+void TransactionCoordinator::start_markers(const std::string& name, Active& active) {
+    const Transaction& decided = active.stored;
+    std::set<std::string> groups;
+    if (cluster::has_group_logs(core_.state().data())) {
+        if (decided.groups) groups.insert_range(*decided.groups);
+        for (const cluster::CursorCommit& offset : decided.offsets) groups.insert(offset.consumer);
+        groups.erase("");  // A client may add it, but it can have no offsets.
+    }
+    active.is_busy = true;
+    active.markers_left = decided.partitions.size() + groups.size() + 1;
+    GroupMarkerCall marker{
+        .producer = decided.producer,
+        .began = groups.empty() ? 0 : OpenTransactionIndex::began(core_.state(), decided.producer),
+        .commits = decided.state == TransactionState::kCommitting ||
+                   mutant_on(Mutant::kAbortCommitsOffsets)};
+    const std::weak_ptr<const void> alive = scope_.token();
+    send_markers(core_, {decided.partitions, decided.producer, active.version}, alive,
+                 [this, name](std::size_t count) { on_markers(name, count); });
+    for (const std::string& group : groups) {
+        marker.group = group;
+        send_group_marker(core_, marker, alive, [this, name] { on_markers(name, 1); });
+    }
+    if (!alive.expired()) on_markers(name, 1);
+}
+
 void TransactionCoordinator::on_markers(const std::string& name, std::size_t count) {
     std::size_t& left = active_.at(name).markers_left;
     left -= count;
@@ -445,6 +466,8 @@ void TransactionCoordinator::finish(const std::string& name) {
     }
     Transaction next = active.stored;
     std::vector<cluster::CursorCommit> offsets = next.finish(core_.loop.wall_ms());
+    // The groups' logs have applied them with the markers.
+    if (cluster::has_group_logs(core_.state().data())) offsets.clear();
     PendingOffsets::Rewrites older = pending_.discard_older(core_.state(), offsets);
     // The decision is durable, so older offsets can be removed first, in commands of their own.
     if (!older.notes.empty()) {

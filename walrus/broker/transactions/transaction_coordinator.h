@@ -50,6 +50,9 @@ public:
     // transaction is open, or the group was not added to it.  `adds_group` does add_group() first.
     void add_offsets(const Transactor& who, const std::string& group,
                      const std::vector<OffsetCommit>& offsets, Done done, bool adds_group = false);
+    // Takes the place of add_offsets() once the groups are in coordinator logs, which hold the
+    // offsets.  `done` receives OpenTransactionIndex::began() of the transaction.
+    void join_group(const Transactor& who, const std::string& group, bool adds_group, Stamped done);
     // Commits or aborts the open transaction.
     void end(const Transactor& who, bool commits, Done done);
 
@@ -174,6 +177,8 @@ private:
     void store(const std::string& name, Transaction next, cluster::Settle command,
                std::function<void(StoreResult)> then);
 
+    // Sends the markers of a decided transaction to its partitions and to its groups' logs.
+    void start_markers(const std::string& name, Active& active);
     // Counts markers, and finishes the transaction after the last one.
     void on_markers(const std::string& name, std::size_t count);
     // Stores the end of a transaction that has all its markers, and applies its offsets.

@@ -9,6 +9,7 @@
 #include "walrus/broker/notes.h"
 #include "walrus/broker/outcomes.h"
 #include "walrus/broker/transactions/transaction_coordinator.h"
+#include "walrus/cluster/metadata/group_logs.h"
 #include "walrus/cluster/metadata/metadata_size.h"
 #include "walrus/protocol/kafka/standby_messages.h"
 
@@ -88,6 +89,7 @@ void TransactionCoordinator::add_offsets(const Transactor& who, const std::strin
     }
     auto rule = [this, who, group, adds_group, commits = std::move(commits)](
                     Transaction& transaction, cluster::ProducerId) mutable {
+        if (cluster::has_group_logs(core_.state().data())) return ErrorCode::kNotCoordinator;
         for (cluster::CursorCommit& commit : commits)
             commit.generation = core_.state().applied_index();
         if (adds_group) {
@@ -98,6 +100,24 @@ void TransactionCoordinator::add_offsets(const Transactor& who, const std::strin
     };
     submit(who.name,
            {.rule = std::move(rule), .done = std::move(done), .offsets = std::move(keys)});
+}
+
+void TransactionCoordinator::join_group(const Transactor& who, const std::string& group,
+                                        bool adds_group, Stamped done) {
+    auto rule = [this, who, group, adds_group](Transaction& transaction, cluster::ProducerId) {
+        if (adds_group) {
+            const ErrorCode error = transaction.add(who, {.groups = {group}}, core_.loop.wall_ms());
+            if (error != ErrorCode::kNone) return error;
+        }
+        return transaction.join_group(who, group);
+    };
+    auto on_joined = [this, done = std::move(done)](ErrorCode error, const Transactor& joined) {
+        const auto producer = static_cast<cluster::ProducerId>(joined.producer);
+        const cluster::Index began =
+            error == ErrorCode::kNone ? OpenTransactionIndex::began(core_.state(), producer) : 0;
+        done(error == ErrorCode::kNone && began == 0 ? ErrorCode::kNotCoordinator : error, began);
+    };
+    submit(who.name, {.rule = std::move(rule), .done = std::move(on_joined)});
 }
 
 void TransactionCoordinator::end(const Transactor& who, bool commits, Done done) {

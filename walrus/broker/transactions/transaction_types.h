@@ -15,6 +15,17 @@ struct Transactor {
     std::int16_t epoch = -1;     // The producer epoch; -1 before InitProducerId.
 };
 
+// A TxnOffsetCommit request.
+struct TransactionalCommit {
+    Transactor who = {};
+    std::string group = {};
+    std::vector<OffsetCommit> offsets = {};
+    bool adds_group = false;
+    // Checks the group's member again if the commit had to wait before it is ordered in the group.
+    std::function<ErrorCode()> check_member = {};
+    std::function<void(ErrorCode)> done = {};
+};
+
 struct TransactionDescription {
     Transactor who = {};
     std::string_view state = {};  // Kafka's name of the state, such as "Ongoing".

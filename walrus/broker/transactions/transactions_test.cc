@@ -24,8 +24,7 @@ protected:
         return *error;
     }
     std::uint64_t offset_of(const std::string& group) {
-        return world_[world_.controller()]
-            .offsets()
+        return world_.offsets(group)
             .committed(group, "a", 0)
             .value_or(CommittedOffset{})
             .offset.value;
@@ -80,13 +79,13 @@ TEST_F(TransactionsTest, RecordsAndOffsetsCountTogetherWhenTheyCommit) {
     ASSERT_EQ(send_offset(who, 7), ErrorCode::kNone);
     EXPECT_EQ(committed("a"), Texts());
     EXPECT_EQ(offset_of("p"), 0U);
-    EXPECT_EQ(coordinator().unstable("p"), (TransactionCoordinator::Places{{"a", 0}}));
+    EXPECT_EQ(world_.offsets("p").unstable("p"), (TransactionCoordinator::Places{{"a", 0}}));
 
     ASSERT_EQ(end(who, true), ErrorCode::kNone);
     EXPECT_EQ(committed("a"), (Texts{"1", "behind it"}));
     EXPECT_EQ(committed("b"), Texts{"2"});
     EXPECT_EQ(offset_of("p"), 7U);
-    EXPECT_EQ(coordinator().unstable("p"), TransactionCoordinator::Places());
+    EXPECT_EQ(world_.offsets("p").unstable("p"), TransactionCoordinator::Places());
     EXPECT_EQ(end(who, true), ErrorCode::kNone) << "its answer may have been lost";
     EXPECT_EQ(end(who, false), ErrorCode::kInvalidTxnState);
 }
@@ -112,13 +111,6 @@ TEST_F(TransactionsTest, ACommitWaitsUntilItIsReleasedOrTheHoldRunsOut) {
         ASSERT_EQ(ended, ErrorCode::kNone);
         EXPECT_GT(stamp({}), before);
     }
-}
-
-TEST_F(TransactionsTest, OffsetsAreUnstableWhileTheyAreOnTheirWay) {
-    const Transactor who = init("p");
-    ASSERT_EQ(add_group(who, "g"), ErrorCode::kNone);
-    coordinator().add_offsets(who, "g", {{"a", 0, {Offset{1}}}}, [](auto, const auto&) {});
-    EXPECT_EQ(coordinator().unstable("g"), (TransactionCoordinator::Places{{"a", 0}}));
 }
 
 TEST_F(TransactionsTest, ASuccessorAbortsWhatIsOpenAndFencesWhoHadTheName) {

@@ -26,8 +26,9 @@ Result<std::string> commit_stamp(KafkaNodes& nodes, const char* wish) {
     if (std::ranges::count(offered->api_keys, static_cast<std::int16_t>(ApiKey::kListTransactions),
                            &ApiVersionRange::key) == 0)
         return std::string();
-    const auto answer =
-        (*link)->ask<ListTransactionsResponse>(ListTransactionsRequest{.states = {wish}}, 0);
+    // The producer id says that this client lists the groups of all coordinators.
+    const auto answer = (*link)->ask<ListTransactionsResponse>(
+        ListTransactionsRequest{.states = {wish}, .producer_ids = {0}}, 0);
     if (!answer) return answer.error();
     if (answer->error == ErrorCode::kConcurrentTransactions) return never_still();
     if (answer->error != ErrorCode::kNone)

@@ -3,8 +3,7 @@ set(cluster_metadata_sources
   apply/apply_topics.cc cluster_state.cc reassignment.cc segment_list.cc cluster_version.cc
   command_codec.cc dedup_table.cc metadata.cc placement.cc snapshot_codec.cc state_check.cc
   group_index.cc note_budget.cc racks.cc partial_state.cc apply/apply_remote.cc remote_log.cc
-  share_state.cc
-          coordinator_logs.cc apply/apply_topic_records.cc topics/partition_config.cc
+  share_state.cc group_logs.cc coordinator_logs.cc apply/apply_topic_records.cc topics/partition_config.cc
   topics/partition_names.cc topics/topic_lookup.cc removed_brokers.cc
   topics/deletion_protection.cc
   disk_reports.cc topics/pin.cc apply/apply_restore.cc metadata_size.cc)
@@ -15,7 +14,7 @@ walrus_room(cluster_metadata
           metadata.h metadata_fields.h mutants.h placement.h snapshot_codec.h types.h
           group_index.h note_budget.h snapshot_map.h disk_reports.h
           segment_cursor.h racks.h start_offset.h partial_state.h remote_log.h share_state.h
-          coordinator_logs.h
+          coordinator_logs.h group_logs.h
           output_status.h entry_classes.h removed_brokers.h topics/damage_list.h
           topics/partition_config.h topics/partition_names.h topics/topic_lookup.h
           topics/deletion_protection.h

@@ -6,13 +6,13 @@ namespace walrus::node {
 
 void add_group_coordinator(const broker::GroupStats& stats, Exposition& out) {
     out.one("walrus_active_groups", kGauge,
-            "Number of consumer groups with members. Brokers other than the controller report 0.",
+            "Number of consumer groups with members that this broker coordinates.",
             stats.active_groups);
     out.one("walrus_active_groups_limit", kGauge,
-            "Maximum number of consumer groups with members (max_active_groups).",
+            "Maximum number of consumer groups with members on one broker (max_active_groups).",
             stats.max_active_groups);
     out.one("walrus_committed_offsets", kGauge,
-            "Number of committed offsets in the cluster, over all consumer groups and partitions.",
+            "Number of committed offsets of the consumer groups that this broker coordinates.",
             stats.offsets);
     out.one("walrus_offsets_retention_seconds", kGauge,
             "Time after which unused committed offsets expire, in seconds. 0 if they never expire.",
@@ -59,7 +59,7 @@ void add_share_groups(const broker::ShareGroups& groups, Exposition& out) {
     out.one("walrus_coordinator_logs_led", kGauge,
             "Number of coordinator logs that this broker leads.", groups.led_coordinator_logs());
     out.one("walrus_coordinator_state_bytes", kGauge,
-            "Size of the keys and values in the coordinator logs that this broker leads.",
+            "Estimated memory of the state of the coordinator logs that this broker leads.",
             groups.coordinator_state_bytes());
     const auto by_topic = [&](std::string_view name, std::uint64_t broker::ShareProgress::*value,
                               std::string_view help) {

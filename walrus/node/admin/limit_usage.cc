@@ -38,7 +38,8 @@ std::vector<LimitUsage> cluster_limits(const AdminSource& source) {
          "decommission the brokers that are no longer needed"},
         {"broker_ids", state.data().nodes.size(), cluster::kMaxNodes,
          "the ids of removed brokers count too, so plan a move to a new cluster"},
-        {"group_metadata_bytes", groups.used_bytes, groups.limit_bytes, "delete consumer groups"},
+        {"group_metadata_bytes", groups.used_bytes, groups.limit_bytes,
+         "delete the configs of unused groups"},
         {"share_group_metadata_bytes", shares.used_bytes, shares.limit_bytes / 4 * 3,
          "delete share groups"},
         {"transaction_metadata_bytes", transactions.used_bytes, transactions.limit_bytes,
@@ -47,10 +48,13 @@ std::vector<LimitUsage> cluster_limits(const AdminSource& source) {
          source.guard->store()->limit_bytes(),
          "delete users, ACLs or quotas, or use prefixed ACLs"},
     };
+    const broker::ShareGroups* const logs = source.broker->share_groups();
+    const std::uint64_t log_bytes = logs == nullptr ? 0 : logs->coordinator_state_bytes();
     if (const std::uint64_t max = cluster::metadata_limit_bytes(state.data()); max != UINT64_MAX)
-        limits.push_back({"metadata_bytes", cluster::metadata_bytes(state.data()), max,
-                          "delete consumer groups or topics, or give the brokers more memory "
-                          "(max_metadata_bytes)"});
+        limits.push_back(
+            {"metadata_bytes", cluster::metadata_bytes(state.data()) + log_bytes, max,
+             "delete consumer groups or topics, add brokers, or give the brokers more memory "
+             "(max_metadata_bytes)"});
     return limits;
 }
 
@@ -88,7 +92,7 @@ std::vector<LimitUsage> limit_usage(const AdminSource& source) {
     if (source.groups != nullptr) {
         const broker::GroupStats groups = source.groups->stats();
         limits.push_back({"active_groups", groups.active_groups, groups.max_active_groups,
-                          "stop unused consumers or raise max_active_groups"});
+                          "stop unused consumers, add brokers or raise max_active_groups"});
     }
     if (broker::ShareGroups* const shares = source.broker->share_groups())
         limits.push_back({"share_sessions", shares->sessions().size(),

@@ -138,6 +138,8 @@ public:
                          "cannot list committed offsets: this broker cannot reach the controller, "
                          "so its metadata may be outdated; ask another broker, or run `walrus-cli "
                          "cluster status`"};
+        if (const Status& status = survey().offsets_status(); !status)
+            return Error{Errc::kClosed, "cannot list committed offsets: " + status.error().message};
         for (const OffsetRow& row : survey().take_offsets()) {
             if (!begin_row(row.group)) break;
             const broker::CommittedOffset& committed = row.commit.committed;

@@ -63,6 +63,10 @@ protected:
         return read(at, partition_metrics_page).value();
     }
     void commit(const std::string& group, const std::string& topic, int partitions, Offset offset) {
+        ASSERT_TRUE(run_until([&] {
+            host.broker().group_router().coordinator_of(group);
+            return host.broker().group_router().is_settled(group);
+        }));
         constexpr int kPerCommit = 500;  // The simulated broker has small Raft entries.
         for (int first = 0; first < partitions; first += kPerCommit) {
             std::vector<broker::OffsetCommit> commits;

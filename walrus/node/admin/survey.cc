@@ -4,6 +4,8 @@
 #include <tuple>
 #include <utility>
 
+#include "walrus/broker/groups/logs/group_router.h"
+
 namespace walrus::node {
 namespace {
 
@@ -71,27 +73,19 @@ void Survey::slice_partitions() {
 // The offsets are read before the ends, so that no consumer seems to be ahead of its partition.
 void Survey::read_offsets(const std::optional<std::string>& only_group, const Done& done) {
     open([this, only_group, done] {
-        if (is_current()) slice_offsets(only_group);
-        add_ends(offsets_, done);
+        if (!is_current()) return done();
+        if (scan_ == nullptr) scan_ = broker_.group_router().scan(only_group);
+        scan_->next([this, done](std::vector<broker::ScannedOffset> slice) {
+            offsets_.clear();
+            for (auto& [group, partition, commit] : slice) {
+                std::string().swap(commit.committed.metadata);
+                offsets_.push_back({std::move(group), std::move(commit)});
+            }
+            offsets_status_ = scan_->status();
+            has_next_slice_ = !scan_->is_finished();
+            add_ends(offsets_, done);
+        });
     });
-}
-
-void Survey::slice_offsets(const std::optional<std::string>& only_group) {
-    if (!has_next_slice_) next_group_ = only_group.value_or("");
-    offsets_.clear();
-    for (std::size_t pages = 0;
-         pages < kRowsPerSlice && offsets_.size() < kRowsPerSlice && next_group_; ++pages) {
-        const std::string group = *next_group_;
-        std::vector<broker::OffsetCommit> page;
-        const auto next = store_.read_page(group, next_position_, page);
-        for (broker::OffsetCommit& commit : page) {
-            std::string().swap(commit.committed.metadata);
-            offsets_.push_back({group, std::move(commit)});
-        }
-        next_position_ = next.value_or(0);
-        if (!next) next_group_ = only_group ? std::nullopt : store_.group_after(group);
-    }
-    has_next_slice_ = next_group_.has_value();
 }
 
 std::vector<OffsetRow> Survey::take_offsets() {

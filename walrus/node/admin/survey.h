@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "walrus/broker/groups/logs/offset_scan.h"
 #include "walrus/broker/partition/end_reader.h"
 #include "walrus/node/admin/admin_source.h"
 
@@ -33,7 +34,7 @@ class Survey {
 public:
     using Done = std::function<void()>;
 
-    explicit Survey(const AdminSource& source) : broker_(*source.broker), store_(*source.offsets) {}
+    explicit Survey(const AdminSource& source) : broker_(*source.broker) {}
 
     // --- on the event loop ---
     // Reads the next partitions, in the order of topic and index.  After the last slice, the next
@@ -51,19 +52,19 @@ public:
     // Returns false if the controller did not confirm that this broker's metadata is up to date.
     // All ends are then unknown.
     bool is_current() const { return ends_ != nullptr; }
+    // Fails if the offsets of some groups are missing, because their coordinator is unavailable.
+    const Status& offsets_status() const { return offsets_status_; }
     std::size_t held_bytes() const { return topic_bytes_; }
 
 private:
     // Opens the EndReader, unless an earlier slice has tried that.
     void open(const Done& done);
     void slice_partitions();
-    void slice_offsets(const std::optional<std::string>& only_group);
     // Sets the `end` of each row.
     template <class Row>
     void add_ends(std::vector<Row>& rows, const Done& done);
 
     broker::Broker& broker_;
-    const broker::OffsetStore& store_;
     bool is_open_ = false;
     std::shared_ptr<broker::EndReader> ends_;
     bool has_next_slice_ = false;
@@ -75,8 +76,8 @@ private:
     std::int32_t next_partition_ = 0;
 
     std::vector<OffsetRow> offsets_;
-    std::optional<std::string> next_group_;
-    std::uint64_t next_position_ = 0;  // For OffsetStore::read_page().
+    std::shared_ptr<broker::OffsetScan> scan_;
+    Status offsets_status_;
 };
 
 }  // namespace walrus::node

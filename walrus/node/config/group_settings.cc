@@ -33,8 +33,8 @@ std::vector<Setting> group_settings() {
             "in bytes."),
         number<&Config::max_active_groups, 1, INT32_MAX>(
             "max_active_groups",
-            "Maximum number of consumer groups with members in the cluster. Groups that only have "
-            "committed offsets do not count."),
+            "Maximum number of consumer groups with members that one broker coordinates. Groups "
+            "that only have committed offsets do not count."),
         number<&Config::offset_metadata_max_bytes, 0, INT16_MAX>(
             "offset_metadata_max_bytes",
             "Maximum size of the metadata of one committed offset, in bytes (Kafka: "

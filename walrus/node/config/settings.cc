@@ -169,8 +169,9 @@ std::vector<Setting> broker_settings() {
          .show = show_memory_budget},
         number<&C::max_metadata_bytes, 0, std::uint64_t{1} << 40>(
             "max_metadata_bytes",
-            "Memory for the cluster's partitions, committed offsets, groups and transactional ids, "
-            "which every broker keeps. The lowest value of all brokers applies. At the limit, new "
+            "Memory for the cluster's partitions and transactional ids, which every broker keeps, "
+            "and for the groups and committed offsets that a broker coordinates. The lowest value "
+            "of all brokers applies. At the limit, new "
             "entries are rejected, while updates and deletions still work. 0 is five eighths of "
             "the memory that memory_budget leaves."),
         {.name = "read_cache_bytes",

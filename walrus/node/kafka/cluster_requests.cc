@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "walrus/broker/groups/logs/group_router.h"
 #include "walrus/broker/transactions/transaction_coordinator.h"
 #include "walrus/node/kafka/caught_up.h"
 #include "walrus/node/kafka/metadata_description.h"
@@ -297,8 +298,8 @@ AskedTopics asked_topics(const Context& context, const MetadataRequest& request,
             {denied.begin(), denied.end()}};
 }
 
-Coordinator find_coordinator(const broker::ClusterDescription& cluster, const Asker& asker,
-                             std::int8_t key_type, std::string key) {
+Coordinator find_coordinator(const Context& context, const broker::ClusterDescription& cluster,
+                             const Asker& asker, std::int8_t key_type, std::string key) {
     constexpr std::int8_t kTransaction = 1;
     Coordinator found{.key = std::move(key)};
     if (key_type != 0 && key_type != kTransaction) {
@@ -313,9 +314,11 @@ Coordinator find_coordinator(const broker::ClusterDescription& cluster, const As
                                : ErrorCode::kTransactionalIdAuthorizationFailed;
         return found;
     }
-    // Of them all: who leads the metadata, which has their offsets.
-    const auto coordinator =
-        std::ranges::find(cluster.brokers, cluster.controller, &broker::BrokerAddress::id);
+    // The controller coordinates all transactions.  Any broker rejects the empty group id.
+    const broker::BrokerId id = is_group && !found.key.empty()
+                                    ? context.broker.group_router().coordinator_of(found.key)
+                                    : cluster.controller;
+    const auto coordinator = std::ranges::find(cluster.brokers, id, &broker::BrokerAddress::id);
     if (coordinator == cluster.brokers.end()) {
         found.error = ErrorCode::kCoordinatorNotAvailable;
         return found;
@@ -400,8 +403,8 @@ void handle(const Context& context, FindCoordinatorRequest request, Call call) {
     const broker::ClusterDescription cluster = cluster_at(context.broker, context.listener);
     FindCoordinatorResponse response;
     if (call.version < kSeveralKeys) {
-        Coordinator found =
-            find_coordinator(cluster, call.asker, request.key_type, std::move(request.key));
+        Coordinator found = find_coordinator(context, cluster, call.asker, request.key_type,
+                                             std::move(request.key));
         response.error = found.error;
         response.error_message = std::move(found.error_message);
         response.node_id = found.node_id;
@@ -410,7 +413,7 @@ void handle(const Context& context, FindCoordinatorRequest request, Call call) {
     } else {
         for (std::string& key : request.keys)
             response.coordinators.push_back(
-                find_coordinator(cluster, call.asker, request.key_type, std::move(key)));
+                find_coordinator(context, cluster, call.asker, request.key_type, std::move(key)));
     }
     call.answer(response);
 }

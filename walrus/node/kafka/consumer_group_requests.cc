@@ -100,7 +100,8 @@ void write_consumers(const broker::Broker& broker, const Asker& asker,
 void describe_consumers(const std::string& name, bool includes_operations,
                         GroupListResponse<ConsumerGroupDescribeResponse>& list) {
     const Asker& asker = list.call().asker;
-    DescribedConsumerGroup described{.error = list.context().groups.refusal(), .group_id = name};
+    DescribedConsumerGroup described{.error = list.context().groups.ownership(name),
+                                     .group_id = name};
     if (list.is_full()) described.error = ErrorCode::kInvalidRequest;
     if (!asker.may(Operation::kDescribe, Resource::kGroup, name))
         described.error = ErrorCode::kGroupAuthorizationFailed;

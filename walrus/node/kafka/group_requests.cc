@@ -42,7 +42,7 @@ bool may_use(const Call& call, std::string_view group) {
 }
 
 bool uses_consumer_protocol(const Context& context, const OffsetCommitRequest& request) {
-    if (context.groups.refusal() != ErrorCode::kNone) return false;
+    if (context.groups.ownership(request.group_id) != ErrorCode::kNone) return false;
     const broker::ConsumerGroup* const group = context.groups.consumer_group(request.group_id);
     return group != nullptr && group->members().contains(request.member_id) &&
            !group->members().at(request.member_id).classic;
@@ -137,7 +137,7 @@ void handle(const Context& context, LeaveGroupRequest request, Call call) {
     if (call.version < kLeavesByMember)
         return call.answer(
             LeaveGroupResponse{.error = context.groups.leave(request.group_id, request.member_id)});
-    LeaveGroupResponse response{.error = context.groups.refusal()};
+    LeaveGroupResponse response{.error = context.groups.ownership(request.group_id)};
     if (response.error == ErrorCode::kNone)
         for (LeavingMember& member : request.members) {
             const ErrorCode error =
@@ -195,9 +195,8 @@ OffsetFetchGroupResponse committed_of(const Context& context, const Call& call,
             response.error = group->check_commit(
                 {.generation = asked.member_epoch, .member_id = *asked.member_id});
     std::optional<broker::TransactionCoordinator::Places> unstable;
-    if (needs_stable && response.error == ErrorCode::kNone &&
-        context.broker.transactions() != nullptr) {
-        unstable = context.broker.transactions()->unstable(asked.group_id);
+    if (needs_stable && response.error == ErrorCode::kNone) {
+        unstable = context.offsets.unstable(asked.group_id);
         if (!unstable) response.error = ErrorCode::kCoordinatorLoadInProgress;
     }
     if (response.error != ErrorCode::kNone && call.version >= kOffsetsOfGroups) return response;

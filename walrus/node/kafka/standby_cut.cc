@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "walrus/broker/groups/logs/group_router.h"
+#include "walrus/broker/groups/logs/offset_scan.h"
 #include "walrus/broker/partition/end_reader.h"
 #include "walrus/broker/transactions/transaction_coordinator.h"
 #include "walrus/protocol/kafka/standby_messages.h"
@@ -13,7 +15,7 @@ using namespace protocol::kafka;
 
 namespace {
 
-// One event-loop iteration visits about this many partitions or committed offsets.
+// One event-loop iteration visits about this many partitions.
 constexpr std::size_t kCutSliceEntries = 2'000;
 constexpr std::int64_t kLongestCutHoldMs = 2'000;
 constexpr std::size_t kCutStringBytes = 32'000;
@@ -62,19 +64,22 @@ private:
     }
 
     void read_groups() {
-        for (std::size_t visited = 0; visited < kCutSliceEntries; ++visited) {
-            std::optional<std::string> name = context_.offsets.group_after(last_group_);
-            if (!name) return context_.broker.open_end_reader(resume(&StandbyCut::on_reader));
-            last_group_ = *std::move(name);
-            CutGroup group{last_group_};
-            for (broker::OffsetCommit& at : context_.offsets.of_group(last_group_))
-                group.offsets.push_back({std::move(at.topic), at.partition,
-                                         broker::client_offset(at.committed.offset),
-                                         std::move(at.committed.metadata)});
-            visited += group.offsets.size();
-            if (!group.offsets.empty()) cut_.groups.push_back(std::move(group));
+        if (scan_ == nullptr) scan_ = context_.broker.group_router().scan(std::nullopt);
+        scan_->next(resume(&StandbyCut::on_offsets));
+    }
+
+    void on_offsets(std::vector<broker::ScannedOffset> offsets) {
+        if (!scan_->status()) return finish(ErrorCode::kLeaderNotAvailable);
+        for (auto& [group, partition, at] : offsets) {
+            if (group.empty()) continue;
+            if (cut_.groups.empty() || cut_.groups.back().name != group)
+                cut_.groups.push_back({std::move(group)});
+            cut_.groups.back().offsets.push_back({std::move(at.topic), at.partition,
+                                                  broker::client_offset(at.committed.offset),
+                                                  std::move(at.committed.metadata)});
         }
-        context_.loop.post(resume(&StandbyCut::read_groups));
+        if (!scan_->is_finished()) return context_.loop.post(resume(&StandbyCut::read_groups));
+        context_.broker.open_end_reader(resume(&StandbyCut::on_reader));
     }
 
     void on_reader(std::shared_ptr<broker::EndReader> reader) {
@@ -137,7 +142,7 @@ private:
     std::uint64_t deadline_ms_ = 0;
     net::TimerId timer_ = 0;  // It is 0 once the hold has ended.
     std::optional<std::uint64_t> stamp_;
-    std::string last_group_;
+    std::shared_ptr<broker::OffsetScan> scan_;
     std::shared_ptr<broker::EndReader> reader_;
     std::vector<std::string> unread_topics_;
     std::size_t first_asked_ = 0;  // The first topic of `cut_` whose ends are being read.

@@ -3,6 +3,8 @@
 #include <set>
 #include <utility>
 
+#include "walrus/base/log.h"
+#include "walrus/broker/groups/logs/group_router.h"
 #include "walrus/broker/partition/batch_cursor.h"
 #include "walrus/broker/transactions/transaction_coordinator.h"
 #include "walrus/node/kafka/commits.h"
@@ -30,11 +32,14 @@ ErrorCode check_transactor(const Context& context, const Asker& asker, const std
     if (!asker.may(operation, Resource::kTransaction, name))
         return ErrorCode::kTransactionalIdAuthorizationFailed;
     return context.broker.transactions() == nullptr ? ErrorCode::kCoordinatorNotAvailable
-                                                    : context.groups.refusal();
+                                                    : context.groups.controller_refusal();
 }
 
 ErrorCode check_group_transactor(const Context& context, const Asker& asker, const auto& request) {
-    const ErrorCode error = check_transactor(context, asker, request.transactional_id);
+    ErrorCode error = check_transactor(context, asker, request.transactional_id);
+    // TxnOffsetCommit goes to the coordinator of the group.
+    if (requires { request.topics; } && error != ErrorCode::kTransactionalIdAuthorizationFailed)
+        error = context.groups.ownership(request.group_id);
     const bool is_refused = error != ErrorCode::kTransactionalIdAuthorizationFailed &&
                             !asker.may(Operation::kRead, Resource::kGroup, request.group_id);
     return is_refused ? ErrorCode::kGroupAuthorizationFailed : error;
@@ -107,10 +112,19 @@ DescribedTransaction describe_transaction(const Context& context, const Asker& a
 }
 
 // Who may not hold commits back still learns whether there was one.
-void hold_commits(const Context& context, bool holds, Call call) {
+void hold_commits(const Context& context, const ListTransactionsRequest& request, Call call) {
     constexpr std::uint64_t kHoldMs = 10'000;
     broker::TransactionCoordinator* const transactions = context.broker.transactions();
     if (transactions == nullptr) return call.answer(ListTransactionsResponse{});
+    const bool holds = request.states[0] == kHoldCommits;
+    // Without a producer id, this is a backup of release 0.6.0.  It would ask only one coordinator.
+    if (holds && request.producer_ids.empty() && context.broker.group_router().has_logs() &&
+        context.broker.cluster().brokers.size() > 1) {
+        log(LogLevel::kWarn,
+            "rejected a backup of an older walrus-cli, which would leave out consumer groups; use "
+            "the walrus-cli of this release");
+        return call.answer(ListTransactionsResponse{.error = ErrorCode::kUnsupportedVersion});
+    }
     std::optional<std::uint64_t> hold_ms;
     if (call.asker.may(Operation::kAlter, Resource::kCluster)) hold_ms = holds ? kHoldMs : 0;
     transactions->hold_commits(
@@ -399,23 +413,26 @@ void handle(const Context& context, TxnOffsetCommitRequest request, Call call) {
     const auto offsets = check_offsets(context, answer->asker(), refusal, request.topics,
                                        answer->response.topics, has_kip_1319);
     if (offsets.empty()) return;
-    ErrorCode group_error = is_share_group(context, member.group)
-                                ? ErrorCode::kGroupIdNotFound
-                                : context.groups.check_transactional_commit(member, offsets);
-    if (!has_kip_1319 &&
-        (group_error == ErrorCode::kStaleMemberEpoch || group_error == ErrorCode::kGroupIdNotFound))
-        group_error = ErrorCode::kIllegalGeneration;
-    if (group_error != ErrorCode::kNone) return set_errors(answer->response.topics, group_error);
-    context.broker.transactions()->add_offsets(
-        transactor(request), member.group, offsets,
-        [answer, knows_abortable](ErrorCode error, const broker::Transactor&) {
-            if (error == ErrorCode::kInvalidTxnState && knows_abortable)
-                error = ErrorCode::kTransactionAbortable;
-            if (error == ErrorCode::kConcurrentTransactions)
-                error = ErrorCode::kCoordinatorLoadInProgress;
-            set_errors(answer->response.topics, in_words_of(false, error));
-        },
-        adds_group);
+    const auto check_member = [context, member, offsets, has_kip_1319] {
+        if (context.alive.expired()) return ErrorCode::kCoordinatorNotAvailable;
+        const ErrorCode error = is_share_group(context, member.group)
+                                    ? ErrorCode::kGroupIdNotFound
+                                    : context.groups.check_transactional_commit(member, offsets);
+        const bool is_new_error =
+            error == ErrorCode::kStaleMemberEpoch || error == ErrorCode::kGroupIdNotFound;
+        return is_new_error && !has_kip_1319 ? ErrorCode::kIllegalGeneration : error;
+    };
+    if (const ErrorCode error = check_member(); error != ErrorCode::kNone)
+        return set_errors(answer->response.topics, error);
+    const auto respond = [answer, knows_abortable](ErrorCode error) {
+        if (error == ErrorCode::kInvalidTxnState && knows_abortable)
+            error = ErrorCode::kTransactionAbortable;
+        if (error == ErrorCode::kConcurrentTransactions)
+            error = ErrorCode::kCoordinatorLoadInProgress;
+        set_errors(answer->response.topics, in_words_of(false, error));
+    };
+    context.offsets.commit_in_transaction(
+        {transactor(request), member.group, offsets, adds_group, check_member, respond});
 }
 
 void handle(const Context& context, EndTxnRequest request, Call call) {
@@ -442,10 +459,10 @@ void handle(const Context& context, DescribeTransactionsRequest request, Call ca
 void handle(const Context& context, ListTransactionsRequest request, Call call) {
     if (request.states.size() == 1 &&
         (request.states[0] == kHoldCommits || request.states[0] == kReleaseCommits))
-        return hold_commits(context, request.states[0] == kHoldCommits, std::move(call));
+        return hold_commits(context, request, std::move(call));
     if (request.states.size() == 1 && request.states[0] == kTakeCut)
         return take_standby_cut(context, request, std::move(call));
-    const ErrorCode error = context.groups.refusal();
+    const ErrorCode error = context.groups.controller_refusal();
     if (error == ErrorCode::kNotCoordinator || context.broker.transactions() == nullptr)
         return call.answer(ListTransactionsResponse{
             .unknown_states = unknown_states({request.states.begin(), request.states.end()})});

@@ -108,6 +108,7 @@ public:
         real_->new_producer_id(std::move(done));
     }
     broker::TransactionCoordinator* transactions() override { return real_->transactions(); }
+    broker::GroupRouter& group_router() override { return real_->group_router(); }
     broker::ShareGroups* share_groups() override { return real_->share_groups(); }
     void assign(const broker::TopicPartition& place, std::vector<broker::BrokerId> nodes,
                 broker::StatusCallback done) override {

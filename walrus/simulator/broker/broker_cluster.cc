@@ -2,12 +2,17 @@
 
 #include <algorithm>
 
+#include "walrus/cluster/metadata/group_logs.h"
 #include "walrus/simulator/broker/client_connection.h"
 
 namespace walrus::broker_sim {
 namespace {
 
 constexpr std::uint64_t kSetupTimeoutMs = 30'000;
+
+std::string log_name_of(const std::string& group) {
+    return cluster::coordinator_log_name(cluster::coordinator_log_number(group));
+}
 
 bool believes_it_is_controller(BrokerHost& host) {
     return host.is_running() && host.member().controller() == host.id();
@@ -37,6 +42,7 @@ BrokerCluster::~BrokerCluster() {
 BrokerHost& BrokerCluster::add_host() {
     const auto after_work = [this](BrokerHost& host) {
         versions_->check_state(host);
+        note_log_leaders(host);
         if (!believes_it_is_controller(host)) return;
         last_terms_[host.id()] = host.member().controller_term();
         highest_term_ = std::max(highest_term_, last_terms_[host.id()]);
@@ -58,7 +64,9 @@ std::vector<BrokerHost*> BrokerCluster::members() {
 }
 
 void BrokerCluster::forget_history() {
-    highest_term_ = 0;
+    highest_term_ = newest_index_ = 0;
+    has_group_logs_ = false;
+    logs_.clear();
     versions_.emplace(context_);
 }
 
@@ -109,6 +117,65 @@ BrokerHost* BrokerCluster::controller() {
         found = each.get();
     }
     return found;
+}
+
+void BrokerCluster::note_log_leaders(BrokerHost& host) {
+    constexpr std::uint64_t kFirstLogTerm = std::uint64_t{1} << 40;
+    if (!host.is_running() || host.member().state().applied_index() <= newest_index_) return;
+    const cluster::ClusterData& data = host.member().state().data();
+    newest_index_ = data.applied_index;
+    has_group_logs_ = cluster::has_group_logs(data);
+    for (auto at = data.topic_ids.lower_bound(cluster::kCoordinatorLogPrefix);
+         has_group_logs_ && at != data.topic_ids.end() &&
+         at->first.starts_with(cluster::kCoordinatorLogPrefix);
+         ++at) {
+        const cluster::Segment& last = data.topics.at(at->second).last();
+        const bool is_open = last.state == cluster::SegmentState::kOpen;
+        LogHistory& log = logs_[at->first];
+        log.term = kFirstLogTerm + last.leader_epoch;
+        log.leader = is_open ? last.leader : cluster::LeaderId();
+        log.last_terms[last.leader.node] = log.term;
+    }
+}
+
+BrokerHost* BrokerCluster::coordinator(const std::string& group) {
+    BrokerHost* found = controller();
+    if (has_group_logs_ && found != nullptr) {
+        // A group without a log has no offsets, and any broker says so.
+        const cluster::ClusterState& state = found->member().state();
+        if (state.applied_index() == newest_index_ && !state.find_topic(log_name_of(group)) &&
+            !state.data().group_index.groups().contains(group))
+            return found;
+        found = nullptr;
+    }
+    if (const LogHistory& log = logs_[log_name_of(group)]; log.leader.node != cluster::kNobody) {
+        BrokerHost& leader = host(log.leader.node);
+        const cluster::Topic* const known =
+            leader.is_running() ? leader.member().state().find_topic(log_name_of(group)) : nullptr;
+        if (known != nullptr && known->last().leader == log.leader &&
+            known->last().leader_epoch == static_cast<std::uint32_t>(log.term) &&
+            leader.broker().group_router().has_logs())
+            found = &leader;
+    }
+    return found != nullptr && found->groups().ownership(group) == ErrorCode::kNone ? found
+                                                                                    : nullptr;
+}
+
+std::uint64_t BrokerCluster::coordinator_term(const std::string& group) {
+    return std::max(highest_term_, logs_[log_name_of(group)].term);
+}
+
+std::uint64_t BrokerCluster::last_term_of(NodeId broker, const std::string& group) {
+    const std::uint64_t as_leader = logs_[log_name_of(group)].last_terms[broker];
+    return as_leader != 0 ? as_leader : last_terms_[broker];
+}
+
+BrokerHost* BrokerCluster::some_log_leader(std::uint64_t choice) {
+    std::vector<NodeId> leaders;
+    for (const auto& [name, log] : logs_)
+        if (log.leader.node != cluster::kNobody && host(log.leader.node).is_member())
+            leaders.push_back(log.leader.node);
+    return leaders.empty() ? nullptr : &host(leaders[choice % leaders.size()]);
 }
 
 bool BrokerCluster::is_healthy() {

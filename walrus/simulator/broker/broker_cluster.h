@@ -55,13 +55,28 @@ public:
     // Returns the controller of the highest Raft term, or null if it is not running.  Clients have
     // no such knowledge.  Checkers need it, because a deposed coordinator may serve stale reads.
     BrokerHost* controller();
-    std::uint64_t highest_term() const { return highest_term_; }
-    // Returns the last term in which the broker was the controller, or 0.
-    std::uint64_t last_term_of(NodeId broker) { return last_terms_[broker]; }
+    // Returns the latest coordinator of the group, or null if it is not running or still loading.
+    BrokerHost* coordinator(const std::string& group);
+    // Returns a number that grows whenever the group gets another coordinator.
+    std::uint64_t coordinator_term(const std::string& group);
+    // Returns the last such number with which the broker coordinated the group, or 0.
+    std::uint64_t last_term_of(NodeId broker, const std::string& group);
+    // Returns the leader of one of the coordinator logs, or null if there is none.
+    BrokerHost* some_log_leader(std::uint64_t choice);
     // Returns true if every member is ready and live, and enough of them vote.
     bool is_healthy();
 
 private:
+    // The leaders that a coordinator log has had, as terms above those of all controllers.
+    struct LogHistory {
+        std::uint64_t term = 0;
+        cluster::LeaderId leader = {};
+        std::map<NodeId, std::uint64_t> last_terms = {};
+    };
+
+    // Records the leaders of the coordinator logs, if the host has the newest metadata so far.
+    void note_log_leaders(BrokerHost& host);
+
     SimContext& context_;
     PeerNetwork network_;
     std::optional<VersionChecker> versions_{context_};
@@ -70,6 +85,9 @@ private:
     std::vector<std::unique_ptr<BrokerHost>> hosts_;
     std::uint64_t highest_term_ = 0;  // Of any controller so far.
     std::map<NodeId, std::uint64_t> last_terms_;
+    cluster::Index newest_index_ = 0;
+    bool has_group_logs_ = false;
+    std::map<std::string, LogHistory> logs_;  // By the name of the log.
     std::map<std::string, broker::TopicUuid> topic_ids_;
     std::vector<CheckedPartition*> checked_partitions_;
     const std::uint32_t replicas_;

@@ -51,9 +51,14 @@ bool ClientConnection::should_retry(ErrorCode error) {
     return true;
 }
 
-bool ClientConnection::has_reached_controller(std::uint64_t term) {
-    const BrokerHost* const controller = cluster_.controller();
-    return controller != nullptr && controller->id() == broker_ && cluster_.highest_term() == term;
+bool ClientConnection::has_reached_coordinator(std::uint64_t term) {
+    const BrokerHost* const coordinator = cluster_.coordinator(*group_);
+    return coordinator != nullptr && coordinator->id() == broker_ &&
+           cluster_.coordinator_term(*group_) == term;
+}
+
+void ClientConnection::aim_at(const std::string& group) {
+    if (std::exchange(group_, group).value_or(group) != group && !partition_ && !any_) disconnect();
 }
 
 void ClientConnection::enqueue(Outgoing request) {
@@ -78,7 +83,7 @@ void ClientConnection::discover() {
                        }));
     };
     if (!partition_)
-        return ask(wire::FindCoordinatorRequest{.key = "any", .keys = {"any"}}, 0,
+        return ask(wire::FindCoordinatorRequest{.key = *group_, .keys = {*group_}}, 0,
                    [](const wire::FindCoordinatorResponse& response) {
                        return response.coordinators.empty() ? response.node_id
                                                             : response.coordinators[0].node_id;

@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "walrus/node/kafka/connections/coordinator_gate.h"
 #include "walrus/simulator/broker/broker_cluster.h"
 #include "walrus/simulator/broker/kafka_messages.h"
 
@@ -34,7 +35,7 @@ struct AnyBroker {
 // and the others draw theirs.  It must not move or be destroyed while a request is pending.
 class ClientConnection {
 public:
-    // Connects to the coordinator of groups and transactions.
+    // Connects to the coordinator of each request's first group, or else to the controller.
     explicit ClientConnection(BrokerCluster& cluster) : cluster_(cluster) {}
     // Connects to the leader of a partition.
     ClientConnection(BrokerCluster& cluster, broker::TopicPartition partition)
@@ -46,6 +47,12 @@ public:
     template <class Request>
     void send(const Request& request, const SendOptions& options, OnResponse<Request> done) {
         const wire::RequestId id = next_id(Request::kKey, options);
+        std::string group;
+        if constexpr (node::kafka::needs_group_coordinator(Request::kKey))
+            node::kafka::visit_groups(request, [&](const std::string& each) {
+                if (group.empty()) group = each;
+            });
+        aim_at(group);
         enqueue({wire::encode_request(id, request), options.timeout_ms,
                  decoder<Request>(id, std::move(done))});
     }
@@ -63,8 +70,9 @@ public:
         return link_ != nullptr && link_->is_open() && !link_->has_input_ended();
     }
     NodeId broker() const { return broker_; }  // The broker of the latest connection.
-    // Returns true if that broker has been the only controller since `term` was the highest.
-    bool has_reached_controller(std::uint64_t term);
+    // Returns true if that broker has been the only coordinator of the latest request's group since
+    // BrokerCluster::coordinator_term() was `term`.
+    bool has_reached_coordinator(std::uint64_t term);
 
 private:
     struct Outgoing {
@@ -88,6 +96,8 @@ private:
     wire::RequestId next_id(wire::ApiKey key, const SendOptions& options);
     // Counts and traces a response.
     void note_response(wire::ApiKey key, std::int16_t version, ErrorCode error);
+    // Leaves the broker if the next request needs another coordinator than the previous one.
+    void aim_at(const std::string& group);
     void enqueue(Outgoing request);
     // Asks a random broker for the coordinator or the leader, and then calls flush().
     void discover();
@@ -100,6 +110,7 @@ private:
     const std::optional<AnyBroker> any_;
     const std::uint32_t generation_ = cluster_.generation();
     const std::uint64_t version_seed_ = context_.random().next();
+    std::optional<std::string> group_;  // That of the latest request.  "" finds the controller.
     NodeId broker_ = cluster::kNobody;
     std::shared_ptr<SimConnection> link_;
     std::vector<Outgoing> waiting_;  // They wait for discover().

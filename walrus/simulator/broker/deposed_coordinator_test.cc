@@ -12,6 +12,7 @@ namespace {
 BrokerSettings patient_settings() {
     BrokerSettings settings;
     settings.machine.tuning.member = [](auto& member) { member.propose_timeout_ms = 60'000; };
+    settings.machine.tuning.broker = [](auto& broker) { broker.uses_group_logs = false; };
     return settings;
 }
 
@@ -27,7 +28,7 @@ protected:
         const auto is_ready = [&] {
             BrokerHost* const host = cluster_.controller();
             return host != nullptr && host != former &&
-                   host->groups().refusal() == ErrorCode::kNone;
+                   host->groups().controller_refusal() == ErrorCode::kNone;
         };
         return context_.run_until(is_ready, 30'000);
     }

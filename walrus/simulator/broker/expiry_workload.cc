@@ -48,10 +48,11 @@ protected:
         use_after(100);
         return false;
     }
-    // Returns the current coordinator if it is ready for requests.
-    BrokerHost* ready_coordinator() {
+    // Returns the current controller if it is ready for requests.
+    BrokerHost* ready_controller() {
         BrokerHost* const host = cluster_.controller();
-        return host != nullptr && host->groups().refusal() == ErrorCode::kNone ? host : nullptr;
+        return host != nullptr && host->groups().controller_refusal() == ErrorCode::kNone ? host
+                                                                                          : nullptr;
     }
 
     BrokerCluster& cluster() { return cluster_; }
@@ -95,7 +96,7 @@ protected:
 
 private:
     std::optional<bool> exists() override {
-        BrokerHost* const host = ready_coordinator();
+        BrokerHost* const host = cluster().coordinator(who_.group);
         if (host == nullptr) return std::nullopt;
         return host->broker().offsets().committed(who_.group, kExpiryTopic, 0).has_value();
     }
@@ -125,13 +126,13 @@ private:
         beat.owned.emplace();
         coordinator().send(
             beat, {},
-            [this, term = cluster().highest_term(), sent_ms = context().now_ms()](
+            [this, term = cluster().coordinator_term(who().group), sent_ms = context().now_ms()](
                 ErrorCode error, const auto& response) {
                 if (error == ErrorCode::kUnknownMemberId || error == ErrorCode::kFencedMemberEpoch)
                     who().generation = broker::ConsumerHeartbeat::kJoins;
                 if (!has_succeeded(error)) return;
                 who().generation = response.member_epoch;
-                if (coordinator().has_reached_controller(term))
+                if (coordinator().has_reached_coordinator(term))
                     checker().on_used(sent_ms + kSessionTimeoutMs);
                 use_after(400);
             });
@@ -173,7 +174,7 @@ private:
     }
 
     std::optional<bool> exists() override {
-        BrokerHost* const host = ready_coordinator();
+        BrokerHost* const host = ready_controller();
         if (host == nullptr) return std::nullopt;
         return host->broker().transactions()->describe(name_).has_value();
     }
@@ -207,7 +208,7 @@ private:
 
     // A leader that is behind the controller may not know the producer's latest batch.
     std::optional<bool> exists() override {
-        BrokerHost* const controller = ready_coordinator();
+        BrokerHost* const controller = ready_controller();
         if (controller == nullptr || !writer_.is_idle()) return std::nullopt;
         const broker::PartitionInfo info = controller->broker().find(kExpiryTopic, 0)->info();
         if (info.leader < 0) return std::nullopt;

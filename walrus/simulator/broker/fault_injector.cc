@@ -91,8 +91,11 @@ std::string FaultInjector::repair() {
 void FaultInjector::inject(const Fault& fault) {
     const std::vector<BrokerHost*> members = cluster_.members();
     BrokerHost& drawn = *members[fault.broker % members.size()];
-    BrokerHost* const controller = fault.hits_controller ? cluster_.controller() : nullptr;
-    BrokerHost& target = controller != nullptr ? *controller : drawn;
+    // A fault that spares the controller often hits a coordinator of groups instead.
+    BrokerHost* chosen = fault.hits_controller ? cluster_.controller() : nullptr;
+    if (!fault.hits_controller && (fault.choice >> 20) % 2 == 0)
+        chosen = cluster_.some_log_leader(fault.choice >> 21);
+    BrokerHost& target = chosen != nullptr ? *chosen : drawn;
     const std::string_view name = kFaultNames.at(static_cast<std::size_t>(fault.kind));
     context_.count(name);
     context_.trace("FAULT {}: broker {}, {} ms", name, target.id(), fault.duration_ms);

@@ -195,11 +195,11 @@ void ConsumerMember::send(std::int32_t epoch, std::function<void(const Response&
         beat.topics.emplace(1, checker().topic());
     }
     coordinator().send(beat, {},
-                       [this, done = std::move(done), term = cluster_.highest_term(),
+                       [this, done = std::move(done), term = cluster_.coordinator_term(who().group),
                         sent_ms = context().now_ms()](ErrorCode error, const auto& received) {
                            Response response{received};
                            response.answer.error = error;
-                           if (coordinator().has_reached_controller(term))
+                           if (coordinator().has_reached_coordinator(term))
                                response.sent_ms = sent_ms;
                            done(response);
                        });

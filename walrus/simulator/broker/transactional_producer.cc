@@ -43,8 +43,10 @@ void TransactionalProducer::send(const Request& request, const SendOptions& opti
     if (has_stopped_) return;
     if (commits) ++transaction_->commit_requests;
     const bool was_fenced = who_.producer >= 0 && checker_.is_fenced(who_);
-    coordinator_.send(request, options, [=, this](ErrorCode error, const auto& response) {
-        if (coordinator_.should_retry(error))
+    ClientConnection* const connection =
+        Request::kKey == wire::ApiKey::kTxnOffsetCommit ? &group_coordinator_ : &coordinator_;
+    connection->send(request, options, [=, this](ErrorCode error, const auto& response) {
+        if (connection->should_retry(error))
             return context_.after_ms(40,
                                      [=, this] { send(request, options, on_success, commits); });
         if (check_response(wire::api_of(Request::kKey).name, error, was_fenced, commits))

@@ -58,6 +58,7 @@ private:
     TransactionChecker& checker_;
     std::deque<CheckedPartition>& partitions_;
     ClientConnection coordinator_;
+    ClientConnection group_coordinator_{cluster_};
     std::deque<PartitionWriter> writers_;  // One for each of `partitions_`.
     broker::Transactor who_;
     std::shared_ptr<TransactionOutcome> transaction_;

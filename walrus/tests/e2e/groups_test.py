@@ -103,8 +103,7 @@ class Groups(WithGroups):
         self.assertEqual(self.listed()["left"], "consumer")
         self.assertEqual(self.commit("by-hand", topic, 5), 0)
         self.assertEqual(self.listed()["by-hand"], "")
-        with Wire(self.coordinator) as client:
-            self.assertEqual(error_code(client.ask("DeleteGroups", 1, GroupsNames=["left"])), 0)
+        self.assertEqual(error_code(self.coordinated("DeleteGroups", 1, {"GroupsNames": ["left"]})), 0)
         self.assertNotIn("left", self.listed())
 
     def test_a_static_member_is_taken_out_by_its_name(self) -> None:

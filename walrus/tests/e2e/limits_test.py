@@ -79,23 +79,17 @@ class Limits:
 
     def test_pages_tell_of_very_many_offsets(self) -> None:
         topic = self.topic(100)
-        coordinator = self.servers[0]
-        for server in self.servers:
-            state = json.loads(server.get("/v1/node"))
-            if len(self.servers) == 1 or json.loads(server.get("/v1/cluster"))["is_controller"]:
-                coordinator = server
-            self.assertGreater(state["node_id"], -1)
-        with Wire(coordinator.kafka) as client:
-            for i in range(40):
-                fields = offset_commit(f"group-{i}", topic, 0, partitions=range(100))
-                client.send(request("OffsetCommit", 2, **fields))
-            for _ in range(40):
-                client.receive()
-        groups = json.loads(coordinator.get("/v1/groups"))["groups"]
+        broker = self.servers[-1]
+        with Wire(broker.kafka) as bootstrap:
+            for group in (f"group-{i}" for i in range(40)):
+                with Wire(bootstrap.coordinator(group)) as client:
+                    client.ask("OffsetCommit", 2,
+                               **offset_commit(group, topic, 0, partitions=range(100)))
+        groups = json.loads(broker.get("/v1/groups"))["groups"]
         ours = [group for group in groups if group["group"].startswith("group-")]
         self.assertEqual(len(ours), 40)
         self.assertEqual({len(group["offsets"]) for group in ours}, {100})
-        rows = coordinator.get("/metrics").count(f'topic="{topic}",partition="99"')
+        rows = broker.get("/metrics").count(f'topic="{topic}",partition="99"')
         self.assertEqual(rows, 40 + 3)
 
 

@@ -31,9 +31,12 @@ class Client:
 
     def ask(self, api, version, **fields):
         """Returns the first error code of the response, and the response."""
+        group = fields.get("GroupId") or fields.get("GroupsNames", [None])[0]
+
         def attempt():
             with Wire(self.test.servers[0].kafka) as wire:
-                address = wire.coordinator("any")
+                is_for_group = group and api != "AddOffsetsToTxn"
+                address = wire.coordinator(group) if is_for_group else wire.transaction_coordinator()
             if not address:
                 return None
             try:
@@ -205,7 +208,7 @@ class Rules:
         """Returns a producer in its second transaction, its first connection and its commit."""
         topic, producer = self.topic(), Producer(self)
         with Wire(self.servers[0].kafka) as wire:
-            old = self.enterContext(Wire(wire.coordinator("any")))
+            old = self.enterContext(Wire(wire.transaction_coordinator()))
         self.assertEqual(producer.add_partition(topic), 0)
         self.assertEqual(producer.end(), 0)
         self.assertEqual(producer.add_partition(topic), 0)

@@ -25,6 +25,7 @@ from lib.cluster import Cluster
 from lib.kafka_codec import values_of
 from lib.kafka_wire import KAFKA, Wire, batch
 from lib.partition_requests import delete_records, fetch_batches, offset_commit
+from lib.record_batches import batch_at
 from lib.share_client import ACCEPT, Group, Member
 from lib.waiting import PATIENCE_S, until
 from lib.walrusd_process import Walrusd
@@ -272,6 +273,35 @@ class FullDisks(unittest.TestCase):
             return not unfinished or member.group.progress()[1] == 0
         until("the group to finish", has_finished)
         self.expect_writes([topic], "finishing the records")
+
+    def test_a_coordinator_log_is_created_written_and_loaded_on_full_disks(self) -> None:
+        self.add_brokers(BROKERS)
+        topic, others = self.create("queue")[0], self.create("other")
+        # Each acknowledgement takes a block of 4 KiB, so together they exceed the reserve.
+        count = 5 * FILE_BYTES // 4096
+        for _ in range(count // 256 + 1):
+            until("records", lambda: self.produce(topic, batch_at(256 * [1_000], b"job")) == 0)
+        self.fill(others)
+        member = Member(Group(self.servers, topic))
+        self.addCleanup(member.disconnect)
+        before = metric(self.servers[0], "walrus_raft_applied_index")
+        for first in range(0, count, 64):
+            self.assertEqual(list(member.acquire(64)), list(range(first, first + 64)))
+            for offset in range(first, first + 64):
+                self.assertEqual(member.acknowledge(ACCEPT, offset), 0)
+        self.assertLess(metric(self.servers[0], "walrus_raft_applied_index") - before, count / 20)
+        self.assertTrue(any(metric(server, "walrus_disk_full") for server in self.servers))
+        for server in self.servers:
+            server.kill()
+        for server in self.servers:
+            server.start(wait=False)
+        for server in self.servers:
+            server.wait_until_ready()
+        member.disconnect()
+        self.assertEqual(list(member.acquire(1)), [count])
+        for other in others:
+            self.cli("topics", "delete", "--yes", other)
+        self.expect_writes([topic], "deleting topics after many acknowledgements")
 
     def test_the_metadata_log_and_the_rewrite_reuse_their_files_without_free_space(self) -> None:
         self.add_brokers(1)

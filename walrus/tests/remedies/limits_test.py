@@ -90,10 +90,11 @@ class Capacity(RemedyCase):
         cluster.add(4).wait_until_ready()
 
         def used(limit):
-            return cluster.controller().metric(f'walrus_limit_used{{limit="{limit}"}}')
+            broker = self.coordinator("billing") if limit == "metadata_bytes" else cluster.controller()
+            return broker.metric(f'walrus_limit_used{{limit="{limit}"}}')
 
         for limit, remedy in (
-                ("group_metadata_bytes",
+                ("metadata_bytes",
                  lambda: (member.leave(), self.cli("groups delete billing"))),
                 ("share_group_metadata_bytes", lambda: self.cli("groups delete workers")),
                 ("partitions", lambda: self.cli(f"topics delete {topic}")),
@@ -102,10 +103,16 @@ class Capacity(RemedyCase):
             remedy()
             until(f"less use of {limit}", lambda: used(limit) < before)
 
+    def coordinator(self, group):
+        """Returns the broker that coordinates the group."""
+        with Wire(self.cluster.controller().kafka) as wire:
+            address = until("a coordinator", lambda: wire.coordinator(group))
+        return next(broker for broker in self.cluster if broker.kafka == address)
+
     def join(self, group, error=0):
         """Waits until a new member of the consumer group gets `error`, and returns the member."""
         def attempt():
-            member = Member(self.cluster.controller().kafka, group)
+            member = Member(self.coordinator(group).kafka, group)
             self.addCleanup(member.wire.close)
             for _ in range(2):
                 member.ask_to_join()
@@ -115,9 +122,10 @@ class Capacity(RemedyCase):
 
     def test_consumers_join_after_others_stop_or_the_group_limits_are_raised(self):
         cluster = self.start_cluster(max_active_groups=1, group_max_size=1)
-        unused = self.join("unused")
+        # The limit applies to each broker, and these two groups have the same coordinator log.
+        unused = self.join("unused-223")
         self.join("billing", COORDINATOR_NOT_AVAILABLE)
-        self.expect_finding("'active_groups'", cluster.controller())
+        self.expect_finding("'active_groups'", self.coordinator("billing"))
         self.assertEqual(unused.leave(), 0)
         first = self.join("billing")
         first.sync()
@@ -128,7 +136,7 @@ class Capacity(RemedyCase):
         self.join("audit")
         first = self.join("billing")
         first.sync()
-        second = Member(cluster.controller().kafka, "billing", instance="second")
+        second = Member(self.coordinator("billing").kafka, "billing", instance="second")
         self.addCleanup(second.wire.close)
         second.ask_to_join()
         until("a rebalance", first.heartbeat)

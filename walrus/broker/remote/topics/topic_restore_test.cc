@@ -48,7 +48,7 @@ TEST_F(RestoreOfTopic, ADeletedTopicReturnsWithItsOffsetsConfigsAndGroups) {
     Texts written = running.fill("t", 95);
     running.write(running.init("open"), "t", "open");
     ASSERT_TRUE(running.purge("t", 7));
-    ASSERT_TRUE(world.commit(world.controller(), "readers", "t", 30));
+    ASSERT_TRUE(world.commit("readers", "t", 30));
     const std::int32_t epoch = running.led("t").client_epoch();
     const CheckpointId with_topic = running.checkpoint();
     ASSERT_TRUE(world.drop(1, "t"));
@@ -59,7 +59,7 @@ TEST_F(RestoreOfTopic, ADeletedTopicReturnsWithItsOffsetsConfigsAndGroups) {
     EXPECT_EQ(restored->checkpoint, with_topic);
     EXPECT_EQ(running.topic("t").log_start_offset(), Offset{7});
     EXPECT_EQ(running.topic("t").config.max_message_bytes, 5'000U);
-    EXPECT_EQ(world[world.controller()].offsets().committed("readers", "t", 0)->offset, Offset{30});
+    EXPECT_EQ(world.offsets("readers").committed("readers", "t", 0)->offset, Offset{30});
     EXPECT_GT(running.led("t").client_epoch(), epoch);
     written.erase(written.begin(), written.begin() + 7);
     written.push_back(running.fill("t", 1, 96).front());
@@ -122,12 +122,12 @@ TEST_F(RestoreOfTopic, ExpiredRecordsStayForOneRetentionPeriodAfterARestore) {
 TEST_F(RestoreOfTopic, ACopyOutlivesItsOriginalAndReplacesNothing) {
     running.make_tiered("t");
     const Texts written = running.fill("t", 45);
-    ASSERT_TRUE(world.commit(world.controller(), "readers", "t", 30));
+    ASSERT_TRUE(world.commit("readers", "t", 30));
     ASSERT_NE(running.checkpoint(), 0U);
     EXPECT_EQ(running.restore_topic({.topic = "t"}).error().code, Errc::kAlreadyExists);
     EXPECT_EQ(running.restore_topic({.topic = "unknown"}).error().code, Errc::kNotFound);
     ASSERT_TRUE(running.restore_topic({.topic = "t", .new_name = "copy"}));
-    EXPECT_TRUE(running.topic("copy").cursors.empty());
+    EXPECT_FALSE(world.offsets("readers").committed("readers", "copy", 0));
     ASSERT_TRUE(world.drop(1, "t"));
     expire_checkpoints();
     EXPECT_EQ(running.committed("copy"), written);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "walrus/cluster/metadata/apply/apply.h"
+#include "walrus/cluster/metadata/group_logs.h"
 #include "walrus/cluster/metadata/mutants.h"
 
 namespace walrus::cluster {
@@ -53,6 +54,9 @@ Outcome check_offset_changes(const ClusterData& data, Index index,
     if (changes.group.empty() || changes.group.size() > kMaxNameBytes ||
         std::ranges::any_of(changes.commits, is_too_large))
         return Outcome::kInvalid;
+    // The only change that remains is the deletion of offsets that a coordinator log has stored.
+    if (has_group_logs(data) && (changes.guard != kGroupLogsNote || !changes.commits.empty()))
+        return Outcome::kStaleEpoch;
     const auto guard = data.notes.find(changes.guard);
     if (guard != data.notes.end() && guard->second.version > changes.observed_index)
         return Outcome::kStaleVersion;

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "walrus/cluster/metadata/apply/apply.h"
+#include "walrus/cluster/metadata/coordinator_logs.h"
 #include "walrus/cluster/metadata/note_budget.h"
 #include "walrus/cluster/metadata/racks.h"
 
@@ -18,6 +19,17 @@ void forget(ClusterData& data, const std::string& name) {
     if (found == data.notes.end()) return;
     uncount_note(data, found->first, found->second.text);
     data.notes.erase(found);
+}
+
+// The guard is an entry with its version, or a coordinator log with its leader epoch.
+bool guard_holds(const ClusterData& data, const Settle& command) {
+    if (command.guard.starts_with(kCoordinatorLogPrefix)) {
+        const auto log = data.topic_ids.find(command.guard);
+        return log != data.topic_ids.end() &&
+               data.topics.at(log->second).last().leader_epoch == command.expect_version;
+    }
+    const auto guard = data.notes.find(command.guard);
+    return guard != data.notes.end() && guard->second.version == command.expect_version;
 }
 
 }  // namespace
@@ -45,9 +57,7 @@ CommandResult apply_body(ClusterData& data, Index index, const SetNotes& command
 
 // A transaction that was decided has to end, so its cursors are not held to kMaxCursorsPerTopic.
 CommandResult apply_body(ClusterData& data, Index index, const Settle& command) {
-    const auto guard = data.notes.find(command.guard);
-    if (guard == data.notes.end() || guard->second.version != command.expect_version)
-        return rejected(Outcome::kStaleEpoch);
+    if (!guard_holds(data, command)) return rejected(Outcome::kStaleEpoch);
     const auto is_a_groups = [](const CursorCommit& commit) {
         return !commit.consumer.empty() && commit.consumer.size() <= kMaxNameBytes &&
                commit.note.metadata.size() <= kMaxCommitMetadataBytes;

@@ -4,6 +4,7 @@
 
 #include "walrus/base/text.h"
 #include "walrus/cluster/metadata/apply/apply.h"
+#include "walrus/cluster/metadata/group_logs.h"
 #include "walrus/cluster/metadata/placement.h"
 #include "walrus/cluster/metadata/reassignment.h"
 #include "walrus/cluster/metadata/segment_list.h"
@@ -234,7 +235,7 @@ CommandResult apply_body(ClusterData& data, Index index, const DropSegments& com
         return rejected(Outcome::kStaleVersion);
     // A group may have been reset, or have made its first commit, since the proposal.
     if (command.read_end != Offset() &&
-        slowest_cursor(*topic, slowest_share_start(data, topic->id)) < command.read_end)
+        slowest_cursor(*topic, slowest_logged_position(data, *topic)) < command.read_end)
         return rejected(Outcome::kStaleVersion);
     result.segment = defer_pinned_drop(data, index, *topic, command.first_kept);
     const Offset local_start = topic->first().base;

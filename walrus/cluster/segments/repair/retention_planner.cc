@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "walrus/cluster/metadata/share_state.h"
+#include "walrus/cluster/metadata/group_logs.h"
 #include "walrus/cluster/metadata/topics/pin.h"
 #include "walrus/cluster/metadata/topics/topic_lookup.h"
 
@@ -59,10 +59,11 @@ void RetentionPlanner::resume_pass(Output& out) {
         next_ = partition.id;
         if (proposed_.size() >= kMaxProposals) return;
         if (proposed_.contains(partition.id)) continue;
-        const auto first_kept = scan_.advance(partition, wall_ms_, budget_,
-                                              partition.config.retention.reclaim_read
-                                                  ? slowest_share_start(state_.data(), partition.id)
-                                                  : std::nullopt);
+        const auto first_kept =
+            scan_.advance(partition, wall_ms_, budget_,
+                          partition.config.retention.reclaim_read
+                              ? slowest_logged_position(state_.data(), partition)
+                              : std::nullopt);
         if (!first_kept) return;
         if (waits_for_pin(state_.data(), partition, *first_kept)) continue;
         const bool has_empty = empty_in_pass_.erase(partition.id) > 0;

@@ -9,6 +9,7 @@
 #include <string>
 #include <utility>
 
+#include "walrus/broker/groups/logs/group_router.h"
 #include "walrus/node/kafka/audit/request_audit.h"
 #include "walrus/node/kafka/requests.h"
 #include "walrus/node/kafka/standby_fence.h"
@@ -105,7 +106,8 @@ Status handle_on_current_metadata(const Context& context, wire::RequestFrame fra
     };
     broker::Notebook* const metadata = context.broker.notebook();
     if (metadata == nullptr ||
-        (administers_groups(Request::kKey) && context.groups.refusal() != ErrorCode::kNone))
+        (administers_groups(Request::kKey) && !context.broker.group_router().has_logs() &&
+         context.groups.controller_refusal() != ErrorCode::kNone))
         execute(Status());
     else
         metadata->read_barrier(std::move(execute));

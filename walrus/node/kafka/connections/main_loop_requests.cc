@@ -6,6 +6,7 @@
 #include "walrus/broker/share/share_groups.h"
 #include "walrus/node/kafka/caught_up.h"
 #include "walrus/node/kafka/connections/admin_barrier.h"
+#include "walrus/node/kafka/connections/coordinator_gate.h"
 #include "walrus/node/kafka/standby_fence.h"
 
 namespace walrus::node::kafka {
@@ -40,12 +41,40 @@ std::string RequestOrigin::listener_name() const {
     return listener == nullptr ? "kafka" : "kafka-" + listener->name;
 }
 
-template <class Request>
+template <class Request, class Response>
 Status MainLoopRequests::decode_and_handle(const RequestOrigin& origin, Session& session,
-                                           const RequestFrame& frame, Call& call) {
+                                           const RequestFrame& frame, Call& call,
+                                           std::uint64_t deadline_ms) {
     Request request;
     WALRUS_RETURN_IF_ERROR(
         decode_request_into(frame, context_.options.max_request_elements, request));
+    if constexpr (needs_group_coordinator(Request::kKey)) {
+        if (auto needs = deadline_ms == 0 ? std::nullopt
+                                          : coordinator_needs(context_.broker, frame, request)) {
+            needs->deadline_ms = deadline_ms;
+            session.is_waiting = true;
+            session.held.push_front(held_copy(origin, frame, std::move(call), 0));
+            context_.broker.group_router().await(
+                *std::move(needs), [this, &loop = context_.loop, alive = context_.alive,
+                                    connection = origin.connection](bool is_current) {
+                    loop.post([=, this] {
+                        if (!alive.expired()) release(connection, is_current);
+                    });
+                });
+            return {};
+        }
+    }
+    if constexpr (needs_current_metadata(Request::kKey)) {
+        return handle_on_current_metadata<Request, Response>(context_, frame, call);
+    } else {
+        handle_request(origin, session, frame, std::move(request), call);
+        return {};
+    }
+}
+
+template <class Request>
+void MainLoopRequests::handle_request(const RequestOrigin& origin, Session& session,
+                                      const RequestFrame& frame, Request request, Call& call) {
     Context context = context_;
     context.listener = origin.listener;
     if constexpr (std::is_same_v<Request, OffsetCommitRequest>) {
@@ -83,12 +112,46 @@ Status MainLoopRequests::decode_and_handle(const RequestOrigin& origin, Session&
     } else {
         handle(context, std::move(request), std::move(call));
     }
-    return {};
+}
+
+MainLoopRequests::HeldRequest MainLoopRequests::held_copy(const RequestOrigin& origin,
+                                                          const RequestFrame& frame, Call call,
+                                                          std::uint64_t deadline_ms) {
+    HeldRequest held{origin, frame, std::make_shared<const std::string>(as_text(frame.body)),
+                     std::move(call), deadline_ms};
+    held.frame.body = as_bytes(*held.body);
+    return held;
 }
 
 void MainLoopRequests::execute(const RequestOrigin& origin, const RequestFrame& frame, Call call) {
     Session& session = sessions_[origin.connection];
     session.has_input_ended = origin.has_input_ended;
+    const std::uint64_t deadline_ms = context_.loop.now_ms() + broker::GroupRouter::kWaitMs;
+    if (session.is_waiting && needs_group_coordinator(frame.key()))
+        return session.held.push_back(held_copy(origin, frame, std::move(call), deadline_ms));
+    dispatch(origin, frame, std::move(call), deadline_ms);
+}
+
+void MainLoopRequests::release(ConnectionId connection, bool is_metadata_current) {
+    auto found = sessions_.find(connection);
+    if (found != sessions_.end()) found->second.is_waiting = false;
+    for (; found != sessions_.end() && !found->second.is_waiting && !found->second.held.empty();
+         found = sessions_.find(connection)) {
+        HeldRequest next = std::move(found->second.held.front());
+        found->second.held.pop_front();
+        next.origin.has_input_ended = found->second.has_input_ended;
+        // The service connects again, and so repeats the check of its fence.
+        if (next.deadline_ms == 0 && !is_metadata_current && is_standby_commit(next.frame) &&
+            context_.broker.group_router().has_logs())
+            next.call.slot.close();
+        else
+            dispatch(next.origin, next.frame, std::move(next.call), next.deadline_ms);
+    }
+}
+
+void MainLoopRequests::dispatch(const RequestOrigin& origin, const RequestFrame& frame, Call call,
+                                std::uint64_t deadline_ms) {
+    Session& session = sessions_.at(origin.connection);
     if (context_.guard != nullptr) {
         context_.guard->catch_up();
         if (session.caller == nullptr)
@@ -104,10 +167,10 @@ void MainLoopRequests::execute(const RequestOrigin& origin, const RequestFrame& 
                       kKey == ApiKey::kListOffsets || kKey == ApiKey::kSaslHandshake ||
                       kKey == ApiKey::kSaslAuthenticate)
             return Error{Errc::kUnsupported, "this API does not run on the main loop"};
-        else if constexpr (needs_current_metadata(kKey))
+        else if constexpr (needs_current_metadata(kKey) && !needs_group_coordinator(kKey))
             return handle_on_current_metadata<Request, Response>(context_, frame, call);
         else
-            return decode_and_handle<Request>(origin, session, frame, call);
+            return decode_and_handle<Request, Response>(origin, session, frame, call, deadline_ms);
     });
     if (origin.has_input_ended) end_input(origin.connection);
     if (status) return;

@@ -4,6 +4,7 @@
 // loop has already authenticated the client and applied its quotas.
 #pragma once
 
+#include <deque>
 #include <memory>
 #include <string>
 #include <unordered_map>
@@ -44,18 +45,42 @@ public:
     void forget(ConnectionId connection);
 
 private:
+    // A request for a group that is executed later.
+    struct HeldRequest {
+        RequestOrigin origin;
+        protocol::kafka::RequestFrame frame;
+        std::shared_ptr<const std::string> body;  // The frame refers to it.
+        Call call;
+        std::uint64_t deadline_ms = 0;
+    };
     struct Session {
+        // The first request waits for its coordinator, and the others must not overtake it.
+        std::deque<HeldRequest> held;
         std::shared_ptr<Caller> caller;  // It is null if nothing is checked.
         std::vector<std::weak_ptr<Call>> joins;
         std::vector<std::weak_ptr<Call>> syncs;
         std::shared_ptr<StandaloneCommit> last_commit;
         bool has_input_ended = false;
+        bool is_waiting = false;
     };
 
+    // Executes the request, or makes it the session's first held request if it has to wait for its
+    // coordinator.  It waits until `deadline_ms` at most, and not at all if that is 0.
+    void dispatch(const RequestOrigin& origin, const protocol::kafka::RequestFrame& frame,
+                  Call call, std::uint64_t deadline_ms);
     // kInvalidArgument: the request is malformed, and `call` has not been used.
-    template <class Request>
+    template <class Request, class Response>
     Status decode_and_handle(const RequestOrigin& origin, Session& session,
-                             const protocol::kafka::RequestFrame& frame, Call& call);
+                             const protocol::kafka::RequestFrame& frame, Call& call,
+                             std::uint64_t deadline_ms);
+    template <class Request>
+    void handle_request(const RequestOrigin& origin, Session& session,
+                        const protocol::kafka::RequestFrame& frame, Request request, Call& call);
+    static HeldRequest held_copy(const RequestOrigin& origin,
+                                 const protocol::kafka::RequestFrame& frame, Call call,
+                                 std::uint64_t deadline_ms);
+    // Executes the connection's held requests after the wait of the first, until another must wait.
+    void release(ConnectionId connection, bool is_metadata_current);
 
     SharedService& shared_;
     const Context context_;

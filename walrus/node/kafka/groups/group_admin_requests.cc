@@ -57,7 +57,7 @@ void describe_group(const std::string& name, bool includes_operations,
                     GroupListResponse<wire::DescribeGroupsResponse>& list) {
     const Context& context = list.context();
     const Asker& asker = list.call().asker;
-    wire::DescribedGroup described{.error = context.groups.refusal(), .group_id = name};
+    wire::DescribedGroup described{.error = context.groups.ownership(name), .group_id = name};
     if (list.is_full()) described.error = ErrorCode::kInvalidRequest;
     if (!asker.may(Operation::kDescribe, Resource::kGroup, name))
         described.error = ErrorCode::kGroupAuthorizationFailed;
@@ -130,7 +130,8 @@ void delete_groups(const Context& context, const GroupDeletion& answer, std::siz
         const std::string& name = results[i].group_id;
         if (!answer->asker().may(Operation::kDelete, Resource::kGroup, name))
             done(ErrorCode::kGroupAuthorizationFailed);
-        else if (context.groups.refusal() == ErrorCode::kNone && is_share_group(context, name))
+        else if (context.groups.ownership(name) == ErrorCode::kNone &&
+                 is_share_group(context, name))
             context.broker.share_groups()->coordinator().remove(name, done);
         else
             context.groups.remove(name, done);
@@ -149,12 +150,15 @@ std::string missing_group_message(const Context& context, const std::string& gro
 
 // Clients ask every broker, and each broker lists the groups that it coordinates.
 void handle(const Context& context, wire::ListGroupsRequest request, Call call) {
-    if (context.groups.refusal() == ErrorCode::kNotCoordinator)
+    if (context.groups.listing_refusal() == ErrorCode::kNotCoordinator)
         return call.answer(wire::ListGroupsResponse());
     using List = GroupListResponse<wire::ListGroupsResponse>;
-    auto step = [request = std::move(request), last = std::string()](List& list) mutable {
+    auto step = [request = std::move(request), last = std::string(),
+                 changes = context.groups.coordinator_changes()](List& list) mutable {
         broker::GroupCoordinator& groups = list.context().groups;
-        if (const ErrorCode error = groups.refusal(); error != ErrorCode::kNone) {
+        ErrorCode error = last.empty() ? groups.listing_refusal() : ErrorCode::kNone;
+        if (groups.coordinator_changes() != changes) error = ErrorCode::kNotCoordinator;
+        if (error != ErrorCode::kNone) {
             // The list is incomplete, and clients do not retry after NOT_COORDINATOR here.
             list.response().error =
                 error == ErrorCode::kNotCoordinator ? ErrorCode::kCoordinatorLoadInProgress : error;
@@ -162,6 +166,8 @@ void handle(const Context& context, wire::ListGroupsRequest request, Call call) 
         }
         last = next_group_id(list.context(), last);
         if (last.empty()) return false;
+        // Every broker knows the share groups of all coordinators.
+        if (groups.ownership(last) == ErrorCode::kNotCoordinator) return true;
         const Asker& asker = list.call().asker;
         if (!asker.sees(Resource::kCluster) && !asker.sees(Resource::kGroup, last)) return true;
         const std::optional<wire::ListedGroup> group = listed_group(list.context(), last);

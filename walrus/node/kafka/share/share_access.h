@@ -21,7 +21,8 @@ inline ErrorCode share_coordinator_error(const Context& context, const Asker& as
     const bool is_available = available_share_groups(context) != nullptr;
     if (is_available && (group.empty() || group.size() > context.options.groups.max_id_bytes))
         return ErrorCode::kInvalidGroupId;
-    if (const ErrorCode error = context.groups.refusal(); error != ErrorCode::kNone) return error;
+    if (const ErrorCode error = context.groups.ownership(group); error != ErrorCode::kNone)
+        return error;
     return is_available ? ErrorCode::kNone : ErrorCode::kCoordinatorNotAvailable;
 }
 

@@ -46,7 +46,7 @@ void GroupChecker::commit(ClientConnection& coordinator, std::int16_t min_versio
                           const broker::MemberIdentity& who, const PartitionSet& partitions,
                           const std::function<void(ErrorCode)>& done) {
     const std::size_t offset = commits_.size();
-    commits_.push_back({context_.now_ms(), cluster_.highest_term()});
+    commits_.push_back({context_.now_ms(), cluster_.coordinator_term(group_)});
     wire::OffsetCommitRequest request{group_,
                                       who.generation,
                                       who.member_id,
@@ -83,12 +83,12 @@ void GroupChecker::commit(ClientConnection& coordinator, std::int16_t min_versio
 bool GroupChecker::precedes(const Commit& first, const Commit& second) {
     return first.acknowledged_ms < second.sent_ms ||
            (first.broker != cluster::kNobody && first.broker != second.broker &&
-            cluster_.last_term_of(first.broker) < second.term);
+            cluster_.last_term_of(first.broker, group_) < second.term);
 }
 
 bool GroupChecker::check_offsets() {
-    BrokerHost* const host = cluster_.controller();
-    if (host == nullptr || host->groups().refusal() != ErrorCode::kNone) return false;
+    BrokerHost* const host = cluster_.coordinator(group_);
+    if (host == nullptr) return false;
     for (const auto& [partition, acknowledged] : acknowledged_) {
         const auto found = host->broker().offsets().committed(group_, topic_, partition);
         const std::uint64_t offset = found ? found->offset.value : 0;

@@ -29,10 +29,12 @@ void TransactionChecker::on_offsets_added(const std::shared_ptr<TransactionOutco
 
 // The transactions of one id commit in the order of their numbers.
 bool TransactionChecker::check_offsets() {
-    BrokerHost* const host = cluster_.controller();
-    if (host == nullptr || host->groups().refusal() != ErrorCode::kNone) return false;
-    const auto unstable = host->broker().transactions()->unstable(transactional_id_);
-    if (!unstable || !unstable->empty()) return false;
+    BrokerHost* const host = cluster_.coordinator(transactional_id_);
+    if (host == nullptr) return false;
+    const auto unstable = host->broker().offsets().unstable(transactional_id_);
+    // A group that has never had offsets may have no coordinator log.
+    if (!unstable) return with_offsets_.empty();
+    if (!unstable->empty()) return false;
     const auto offset_of = [&](std::int32_t partition) -> std::uint64_t {
         const auto found = host->broker().offsets().committed(transactional_id_, topic_, partition);
         return found ? found->offset.value : 0;
@@ -72,7 +74,7 @@ void TransactionChecker::check_restored(std::uint64_t offset, const TransactionF
 
 bool TransactionChecker::has_ended() {
     BrokerHost* const host = cluster_.controller();
-    if (host == nullptr || host->groups().refusal() != ErrorCode::kNone) return false;
+    if (host == nullptr || host->groups().controller_refusal() != ErrorCode::kNone) return false;
     const auto described = host->broker().transactions()->describe(transactional_id_);
     return !described || !described->began_ms;
 }

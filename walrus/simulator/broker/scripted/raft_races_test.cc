@@ -15,9 +15,10 @@ private:
     static BrokerSettings counting_resets() {
         BrokerSettings settings;
         settings.machine.tuning.broker = [](broker::ClusterBrokerOptions& options) {
-            options.coordinator_changed = [reset = options.coordinator_changed] {
+            options.uses_group_logs = false;
+            options.coordinator_changed = [reset = options.coordinator_changed](std::uint32_t log) {
                 ++coordinator_resets;
-                reset();
+                reset(log);
             };
         };
         return settings;

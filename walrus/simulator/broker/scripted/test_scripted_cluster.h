@@ -63,7 +63,7 @@ protected:
         return step_until([&] {
             BrokerHost* const host = cluster_.controller();
             return host != nullptr && host != former &&
-                   host->groups().refusal() == ErrorCode::kNone;
+                   host->groups().controller_refusal() == ErrorCode::kNone;
         });
     }
 

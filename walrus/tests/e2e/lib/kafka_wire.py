@@ -135,7 +135,11 @@ class Wire:
         return next((addresses.get(each["LeaderId"]) for each in only(response, "Partitions")
                      if each["PartitionIndex"] == partition), None)
 
-    def coordinator(self, group: str) -> str | None:
+    def transaction_coordinator(self) -> str | None:
+        """Returns the address of the broker that coordinates all transactions, or None."""
+        return self.coordinator("any", key_type=1)
+
+    def coordinator(self, group: str, key_type: int = 0) -> str | None:
         """Returns the address of the group's coordinator, or None if it has none."""
-        response = self.ask("FindCoordinator", 0, Key=group)
+        response = self.ask("FindCoordinator", 1, Key=group, KeyType=key_type)
         return None if response["ErrorCode"] else "{Host}:{Port}".format(**response)

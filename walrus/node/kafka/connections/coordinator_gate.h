@@ -1,0 +1,118 @@
+// Decides which requests wait for their group coordinator before they are executed.
+//
+// A coordinator log is created when a group first needs it, and is loaded after each change of its
+// leader.  Its leader's metadata can also be behind the controller's.  Clients of a healthy cluster
+// shall notice none of that.
+#pragma once
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <type_traits>
+
+#include "walrus/broker/groups/logs/group_router.h"
+#include "walrus/node/kafka/requests.h"
+#include "walrus/protocol/kafka/standby_messages.h"
+
+namespace walrus::node::kafka {
+
+constexpr bool needs_group_coordinator(wire::ApiKey key) {
+    using enum wire::ApiKey;
+    switch (key) {
+        case kFindCoordinator:
+        case kJoinGroup:
+        case kSyncGroup:
+        case kHeartbeat:
+        case kLeaveGroup:
+        case kOffsetCommit:
+        case kOffsetFetch:
+        case kOffsetDelete:
+        case kTxnOffsetCommit:
+        case kDescribeGroups:
+        case kDeleteGroups:
+        case kConsumerGroupHeartbeat:
+        case kConsumerGroupDescribe:
+        case kShareGroupHeartbeat:
+        case kShareGroupDescribe:
+        case kDescribeShareGroupOffsets:
+        case kAlterShareGroupOffsets:
+        case kDeleteShareGroupOffsets: return true;
+        default: return false;
+    }
+}
+
+// Calls `visit` with each group id of the request.  Fields of other versions give an empty id.
+void visit_groups(const auto& request, const auto& visit) {
+    const auto visit_all = [&](const auto& groups) {
+        for (const auto& each : groups) {
+            if constexpr (requires { each.group_id; })
+                visit(each.group_id);
+            else
+                visit(each);
+        }
+    };
+    if constexpr (requires { request.key_type; }) {
+        if (request.key_type != 0) return;
+        visit(request.key);
+        visit_all(request.keys);
+    }
+    if constexpr (requires { request.group_id; }) visit(request.group_id);
+    if constexpr (requires { request.group_ids; }) visit_all(request.group_ids);
+    if constexpr (requires { request.groups; }) visit_all(request.groups);
+}
+
+// Returns true if this broker does not know one of the partitions of these topics.
+bool has_unknown_partition(const broker::Broker& broker, const auto& topics) {
+    return std::ranges::any_of(topics, [&](const auto& topic) {
+        const std::string* const name =
+            topic.name.empty() ? broker.topic_name(topic.id) : &topic.name;
+        std::int32_t last = 0;
+        for (const auto& partition : topic.partitions) {
+            if constexpr (requires { partition.index; })
+                last = std::max(last, partition.index);
+            else
+                last = std::max(last, partition);
+        }
+        return name == nullptr || broker.find(*name, last) == nullptr;
+    });
+}
+
+// Returns true if the request is a commit of a standby's service, which a promotion may have
+// fenced.
+inline bool is_standby_commit(const wire::RequestFrame& frame) {
+    return frame.key() == wire::ApiKey::kOffsetCommit && frame.client_id &&
+           frame.client_id->starts_with(protocol::kafka::kStandbyWriterPrefix);
+}
+
+// Returns what the request must wait for, or nothing if it can be executed now.
+template <class Request>
+std::optional<broker::GroupRouter::Needs> coordinator_needs(broker::Broker& broker,
+                                                            const wire::RequestFrame& frame,
+                                                            const Request& request) {
+    const broker::GroupRouter& router = broker.group_router();
+    broker::GroupRouter::Needs needs{.is_any_broker_enough =
+                                         Request::kKey == wire::ApiKey::kFindCoordinator};
+    if constexpr (Request::kKey == wire::ApiKey::kOffsetCommit ||
+                  Request::kKey == wire::ApiKey::kTxnOffsetCommit)
+        needs.needs_current_metadata =
+            router.has_logs() &&
+            (is_standby_commit(frame) || has_unknown_partition(broker, request.topics));
+    // A restored topic has its offsets from the moment at which it exists.
+    if constexpr (Request::kKey == wire::ApiKey::kOffsetFetch) {
+        const auto is_unknown = [&](const auto& asked) {
+            return asked.topics && has_unknown_partition(broker, *asked.topics);
+        };
+        needs.needs_current_metadata =
+            router.has_logs() &&
+            (is_unknown(request) || std::ranges::any_of(request.groups, is_unknown));
+    }
+    visit_groups(request, [&](const std::string& group) {
+        if (group.empty() || (router.is_settled(group) && !needs.needs_current_metadata)) return;
+        if (!needs.is_any_broker_enough || !router.has_logs() || router.coordinator_of(group) < 0)
+            needs.groups.push_back(group);
+    });
+    if (needs.groups.empty() && !needs.needs_current_metadata) return std::nullopt;
+    return needs;
+}
+
+}  // namespace walrus::node::kafka
