@@ -24,8 +24,10 @@ SPEC = ROOT / "walrus/spec"
 WORK = ROOT / "build/spec"
 PROGRAMS = ROOT / "build/gate/walrus/simulator"
 
-SMALL = ["SegmentSmall", "ShareState"]
-MODELS = ["SegmentSmall", "Segment", "SegmentForgets", "SegmentRepairs", "Topic", "ShareState"]
+# Each of these models is one module, which has the name of its configuration and its known bugs.
+SELF_CONTAINED = ["ShareState", "GroupOffsets", "ReadFloor"]
+SMALL = ["SegmentSmall", *SELF_CONTAINED]
+MODELS = ["SegmentSmall", "Segment", "SegmentForgets", "SegmentRepairs", "Topic", *SELF_CONTAINED]
 SEEDS = 100
 ALL_SEEDS = 300
 # In these clusters disks forget (segment_trace_main.cc).
@@ -40,6 +42,7 @@ OF_FORGETFUL_DISKS = {"Counts"}
 
 BUG = re.compile(r"^\\\* replaces (\w+), breaks (\w+)\n(\w+)", re.MULTILINE)
 BROKEN = re.compile(r"(?:Invariant|Action property|Temporal properties) ?(\w*) \w+ violated")
+ACTION = re.compile(r"^State \d+: <(\w+) line", re.MULTILINE)
 STATES = re.compile(r"(\d+) distinct states found, 0 states left")
 
 
@@ -77,11 +80,15 @@ class Bug:
     name: str
     replaces: str
     breaks: str
+    module: str
 
 
 def bugs() -> list[Bug]:
-    text = (SPEC / "SegmentModel.tla").read_text()
-    return [Bug(name, replaces, breaks) for replaces, breaks, name in BUG.findall(text)]
+    return [
+        Bug(name, replaces, breaks, module)
+        for module in ["SegmentModel", *SELF_CONTAINED]
+        for replaces, breaks, name in BUG.findall((SPEC / f"{module}.tla").read_text())
+    ]
 
 
 def run_tlc(name: str, module: str, config: str, workers: str, data: str = "") -> Verdict:
@@ -104,7 +111,7 @@ def run_tlc(name: str, module: str, config: str, workers: str, data: str = "") -
 
 
 def module_of(model: str) -> str:
-    if model == "ShareState":
+    if model in SELF_CONTAINED:
         return model
     return "WalrusTopic" if model.startswith("Topic") else "SegmentModel"
 
@@ -123,8 +130,24 @@ def check_model(name: str, workers: str) -> str:
     return f"{verdict.states:,} states, all of them right"
 
 
+def steps_of_bug(bug: Bug, workers: str) -> str:
+    """Returns the shortest run in which a bug of a self-contained model breaks its invariant."""
+    config = (SPEC / f"{bug.module}.cfg").read_text()
+    config = config.replace("CONSTANTS\n", f"CONSTANTS\n  {bug.replaces} <- {bug.name}\n", 1)
+    # The bug may break another invariant in fewer steps.
+    config = re.sub(r"(?m)^INVARIANTS .*", f"INVARIANTS {bug.breaks}", config)
+    verdict = run_tlc(f"bug-{bug.name}", bug.module, config, workers)
+    if verdict.broken != bug.breaks:
+        raise Refuted(f"TLC does not see {bug.name}, which breaks {bug.breaks}")
+    log = (WORK / f"bug-{bug.name}" / "tlc.log").relative_to(ROOT)
+    steps = ", ".join(ACTION.findall(verdict.output))
+    return f"  {steps}\n  => {verdict.broken} is violated; {log} has the states"
+
+
 def story_of(bug: Bug, workers: str) -> str:
     """The shortest run in which a bug does harm; it must do some."""
+    if bug.module in SELF_CONTAINED:
+        return steps_of_bug(bug, workers)
     forgets = bug.replaces in OF_FORGETFUL_DISKS
     config = (SPEC / f"Segment{'Forgets' if forgets else 'Small'}.cfg").read_text()
     config = config.replace("CONSTANTS\n", f"CONSTANTS\n  {bug.replaces} <- {bug.name}\n", 1)

@@ -82,11 +82,19 @@ class SpecificationAndScriptsAgree(unittest.TestCase):
         text = (spec.SPEC / "WalrusSegment.tla").read_text()
         for name in tla_story.MEANING:
             self.assertIn(f"\n{name} ==", text)
-        known = spec.bugs()
+        known = [bug for bug in spec.bugs() if bug.module not in spec.SELF_CONTAINED]
         self.assertGreaterEqual(len(known), 5)
         for bug in known:
             self.assertIn(f"\n{bug.replaces}", text, bug.name)
             self.assertTrue(any(name.startswith(bug.breaks) for name in tla_story.MEANING))
+
+    def test_bugs_of_self_contained_models_name_a_guard_and_a_checked_invariant(self) -> None:
+        known = [bug for bug in spec.bugs() if bug.module in spec.SELF_CONTAINED]
+        self.assertEqual({bug.module for bug in known}, {"GroupOffsets", "ReadFloor"})
+        for bug in known:
+            text = (spec.SPEC / f"{bug.module}.tla").read_text()
+            self.assertRegex(text, rf"\n{bug.replaces}\b.* ==")
+            self.assertIn(bug.breaks, (spec.SPEC / f"{bug.module}.cfg").read_text().split())
 
     def test_a_refusal_can_show_the_action_as_it_is_written(self) -> None:
         self.assertIn("IsPrefix(Known(n).log, ldr.log)", spec.definition("Store"))
