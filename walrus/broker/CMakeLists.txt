@@ -74,7 +74,7 @@ walrus_room(broker
           coordinator/coordinator_state.cc share/state_client.cc share/state_service.cc
           groups/logs/group_calls.cc groups/logs/group_entries.cc groups/logs/group_mover.cc
           groups/logs/group_router.cc groups/logs/log_offsets.cc groups/logs/offset_scan.cc
-          groups/logs/read_floors.cc
+          groups/logs/read_floors.cc groups/offset_views.cc
   COLD_SOURCES
           groups/migration/classic_members.cc groups/migration/consumer_protocol.cc
           groups/migration/protocol_change.cc remote/bucket_owner.cc remote/checkpoint_reader.cc

@@ -96,8 +96,9 @@ protected:
     }
     const cluster::ClusterState& metadata() { return world_.member(world_.controller()).state(); }
     cluster::NodeId log_leader() { return reader_.log()->last().leader.node; }
-    std::uint64_t log_state_bytes() {
-        return world_[log_leader()].share_groups()->coordinator_state_bytes();
+    // Every log has one small entry besides the states, which counts as 138 bytes.
+    bool log_has_a_state() {
+        return world_[log_leader()].share_groups()->coordinator_state_bytes() > 138;
     }
     Result<std::string> operate(member::Operation operation) {
         std::optional<Result<std::string>> result;
@@ -214,9 +215,9 @@ TEST_F(ContinuedStates, AResetReplacesTheStateInTheLog) {
 TEST_F(ContinuedStates, TheLogForgetsADeletedGroup) {
     start(3);
     get_ahead_of_base_state();
-    ASSERT_GT(log_state_bytes(), 0U);
+    ASSERT_TRUE(log_has_a_state());
     ASSERT_EQ(reader_.remove_group(), ErrorCode::kNone);
-    EXPECT_TRUE(world_.run_until([&] { return log_state_bytes() == 0; }, 5'000));
+    EXPECT_TRUE(world_.run_until([&] { return !log_has_a_state(); }, 5'000));
 }
 
 TEST_F(ContinuedStates, AnIdleStateReturnsToTheMetadataEvenAfterAFailover) {
@@ -225,7 +226,7 @@ TEST_F(ContinuedStates, AnIdleStateReturnsToTheMetadataEvenAfterAFailover) {
     world_.kill(world_.leader("jobs"));
     ASSERT_TRUE(world_.run_until([&] { return !reader_.base_state().is_continued; }, 80'000));
     EXPECT_EQ(reader_.base_state().start, Offset{20});
-    EXPECT_TRUE(world_.run_until([&] { return log_state_bytes() == 0; }, 5'000));
+    EXPECT_TRUE(world_.run_until([&] { return !log_has_a_state(); }, 5'000));
 }
 
 TEST_F(ContinuedStates, ReclaimingReadRecordsFollowsTheStateInTheLog) {
@@ -254,8 +255,13 @@ TEST_F(ContinuedStates, TheLogGainsAndLosesReplicasWithTheBrokers) {
 TEST_F(ContinuedStates, APartitionWithFiveReplicasGetsALogWithFive) {
     world_.broker_options.topic_defaults = {{"walrus.replication.factor", "5"}};
     start(5);
-    get_ahead_of_base_state();
-    EXPECT_TRUE(has_live_log_replicas(5));
+    std::int64_t next = 0;
+    for (; next < 250 && !reader_.base_state().is_continued; ++next) {
+        accept_from(next, 1);
+        world_.run_for(100);
+    }
+    EXPECT_EQ(reader_.log()->config.replication_factor, 5U);
+    EXPECT_TRUE(world_.run_until([&] { return has_live_log_replicas(5); }));
 }
 
 TEST_F(ContinuedStates, AnOperatorCanGiveUpALostLogAndTheGroupRepeatsRecords) {
@@ -312,7 +318,7 @@ TEST(ContinuedStatesInCheckpoints, ARestoredGroupContinuesWhereTheLogWas) {
 
     RemoteCluster next(bucket.options(kOnlyOnRequestMs), RestoreRequest{.owner = 1}, 1);
     ShareReader restored(next.world_, "workers", "jobs");
-    EXPECT_EQ(restored.log(), nullptr);
+    EXPECT_EQ(restored.base_state().start, Offset{30});
     EXPECT_EQ(restored.acquire(1), ShareReader::Offsets{30});
 }
 

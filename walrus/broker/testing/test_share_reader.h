@@ -33,8 +33,9 @@ public:
     }
     // Returns the start offset that the controller reports, or -1.
     std::int64_t described_start() {
+        ShareCoordinator& controller = world_[world_.controller()].share_groups()->coordinator();
         const auto offsets = await<Result<std::vector<ShareOffset>>>(
-            [&](auto done) { coordinator().describe_offsets(group_, done); });
+            [&](auto done) { controller.describe_offsets(group_, done); });
         return offsets && !offsets->empty() ? offsets->front().start : -1;
     }
 

@@ -3,8 +3,8 @@ set(cluster_metadata_sources
   apply/apply_topics.cc cluster_state.cc reassignment.cc segment_list.cc cluster_version.cc
   command_codec.cc dedup_table.cc metadata.cc placement.cc snapshot_codec.cc state_check.cc
   group_index.cc note_budget.cc racks.cc partial_state.cc apply/apply_remote.cc remote_log.cc
-  share_state.cc group_logs.cc coordinator_logs.cc apply/apply_topic_records.cc topics/partition_config.cc
-  topics/partition_names.cc topics/topic_lookup.cc removed_brokers.cc
+  share_state.cc group_logs.cc coordinator_logs.cc apply/apply_topic_records.cc
+  topics/partition_config.cc topics/partition_names.cc topics/topic_lookup.cc removed_brokers.cc
   topics/deletion_protection.cc
   disk_reports.cc topics/pin.cc apply/apply_restore.cc metadata_size.cc)
 

@@ -63,17 +63,20 @@ protected:
         return read(at, partition_metrics_page).value();
     }
     void commit(const std::string& group, const std::string& topic, int partitions, Offset offset) {
+        broker_sim::BrokerHost* coordinator = nullptr;
         ASSERT_TRUE(run_until([&] {
-            host.broker().group_router().coordinator_of(group);
-            return host.broker().group_router().is_settled(group);
+            if (host.broker().group_router().coordinator_of(group) < 0) return false;
+            coordinator = brokers.coordinator(group);
+            return coordinator != nullptr &&
+                   coordinator->broker().group_router().is_settled(group) &&
+                   coordinator->broker().find(topic, partitions - 1) != nullptr;
         }));
-        constexpr int kPerCommit = 500;  // The simulated broker has small Raft entries.
-        for (int first = 0; first < partitions; first += kPerCommit) {
-            std::vector<broker::OffsetCommit> commits;
-            for (int i = first; i < std::min(partitions, first + kPerCommit); ++i)
-                commits.push_back({topic, i, {offset}});
-            await([&](const auto& done) { offsets->commit(group, commits, done); });
-        }
+        std::vector<broker::OffsetCommit> commits;
+        commits.reserve(static_cast<std::size_t>(partitions));
+        for (int i = 0; i < partitions; ++i) commits.push_back({topic, i, {offset}});
+        await([&](const auto& done) {
+            coordinator->broker().offsets().commit(group, commits, done);
+        });
     }
 
     std::string batch_;  // It has two records.

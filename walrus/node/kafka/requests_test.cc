@@ -253,15 +253,29 @@ TEST_F(RequestsTest, TheCoordinatorOfAGroupIsThisBroker) {
     }
 }
 
-TEST_F(RequestsTest, TheCoordinatorOfAGroupIsTheControllerOfACluster) {
+TEST_F(RequestsTest, TheCoordinatorOfATransactionIsTheControllerOfACluster) {
     broker_sim::BrokerHost& other = add_broker();
     handler = other.server().kafka_service().make_handler("10.0.0.7:40312");
-    const FindCoordinatorRequest request{.key = "g"};
+    const FindCoordinatorRequest request{.key = "t", .key_type = 1};
     EXPECT_EQ(call<FindCoordinatorResponse>(2, request).node_id, 1);
     EXPECT_EQ(call<FindCoordinatorResponse>(2, request).host, "broker1");
     stop();
     ASSERT_TRUE(run_until([&] { return other.broker().cluster().controller < 0; }));
     EXPECT_EQ(call<FindCoordinatorResponse>(2, request).error, ErrorCode::kCoordinatorNotAvailable);
+}
+
+TEST_F(RequestsTest, EveryBrokerCoordinatesSomeGroupsAndTheFirstRequestSeesNoError) {
+    add_broker();
+    std::set<std::int32_t> coordinators;
+    for (int i = 0; i < 12; ++i) {
+        const std::string group = std::to_string(i);
+        const auto found = call<FindCoordinatorResponse>(2, FindCoordinatorRequest{.key = group});
+        ASSERT_EQ(found.error, ErrorCode::kNone);
+        coordinators.insert(found.node_id);
+        EXPECT_EQ(call<OffsetFetchResponse>(5, OffsetFetchRequest{.group_id = group}).error,
+                  found.node_id == 1 ? ErrorCode::kNone : ErrorCode::kNotCoordinator);
+    }
+    EXPECT_EQ(coordinators, (std::set{1, 2}));
 }
 
 TEST_F(RequestsTest, DuringAnElectionMetadataNamesAnotherLiveBrokerAsTheController) {
@@ -670,7 +684,7 @@ TEST(Requests, MoreElementsThanAreAllowedAreRefusedBeforeAnyIsLookedAt) {
     KafkaFixture kafka({.kafka = [](KafkaOptions& options) { options.max_request_elements = 50; }});
     OffsetFetchRequest request{.group_id = "g"};
     request.topics = {{{"t", std::vector<std::int32_t>(40)}}};
-    EXPECT_FALSE(kafka.closed(kafka.ask(5, request)));
+    EXPECT_EQ(kafka.call<OffsetFetchResponse>(5, request).error, ErrorCode::kNone);
     request.topics->push_back({"u", std::vector<std::int32_t>(40)});
     EXPECT_TRUE(kafka.closed(kafka.ask(5, request)));
 }

@@ -121,7 +121,8 @@ class Migration(TwoClusters):
         transaction(producer.abort_transaction)
         delete_records(self.old, "t", HIGH + 10)
         self.copy_and_kill("t", HIGH + 202)
-        self.assertEqual(len(json.loads(self.target.get("/v1/segments"))["segments"]), 2)
+        segments = json.loads(self.target.get("/v1/segments"))["segments"]
+        self.assertEqual(sum(not each["topic"].startswith("@") for each in segments), 2)
 
         transaction(producer.commit_transaction)
         delete_records(self.old, "t", HIGH + 20)

@@ -35,8 +35,10 @@ class Client:
 
         def attempt():
             with Wire(self.test.servers[0].kafka) as wire:
-                is_for_group = group and api != "AddOffsetsToTxn"
-                address = wire.coordinator(group) if is_for_group else wire.transaction_coordinator()
+                if group and api != "AddOffsetsToTxn":
+                    address = wire.coordinator(group)
+                else:
+                    address = wire.transaction_coordinator()
             if not address:
                 return None
             try:

@@ -22,9 +22,8 @@ from pathlib import Path
 from confluent_kafka import Consumer, Producer, TopicPartition
 
 from lib.cluster import Cluster
-from lib.kafka_codec import values_of
-from lib.kafka_wire import KAFKA, Wire, batch
-from lib.partition_requests import delete_records, fetch_batches, offset_commit
+from lib.kafka_wire import Wire, batch
+from lib.partition_requests import delete_records, fetch_batches
 from lib.record_batches import batch_at
 from lib.share_client import ACCEPT, Group, Member
 from lib.waiting import PATIENCE_S, until
@@ -308,14 +307,18 @@ class FullDisks(unittest.TestCase):
         kept, deleted = self.create("kept"), self.create("deleted")
         self.fill(kept + deleted)
         take_last_byte(self.disks[0])
-        partitions = 16
-        commit = offset_commit("group", "wide", 0, partitions=range(partitions),
-                               CommittedMetadata=4000 * "m")
         with Wire(self.servers[0].kafka) as client:
-            self.assertEqual(client.create_topic("wide", partitions), (0, None))
-            for _ in range(5 * FILE_BYTES // len(KAFKA.encode("OffsetCommitRequest", 2, commit))):
-                response = client.ask("OffsetCommit", 2, **commit)
-                self.assertEqual(set(values_of(response, "ErrorCode")), {0})
+            started = client.ask("InitProducerId", 1, TransactionalId="writer",
+                                 TransactionTimeoutMs=900_000)
+            who = {name: started[name] for name in ("ProducerId", "ProducerEpoch")}
+            # Each request stores the whole transaction again, with all of its groups.
+            groups = written_bytes = 0
+            while written_bytes < 5 * FILE_BYTES:
+                groups += 1
+                written_bytes += 1000 * groups
+                response = client.ask("AddOffsetsToTxn", 0, TransactionalId="writer",
+                                      GroupId=f"{groups:01000}", **who)
+                self.assertEqual(response["ErrorCode"], 0)
         self.cli("topics", "delete", "--yes", deleted[0])
         self.expect_writes(kept, "deleting a topic without free space")
         self.expect_records(kept)

@@ -90,7 +90,8 @@ class Capacity(RemedyCase):
         cluster.add(4).wait_until_ready()
 
         def used(limit):
-            broker = self.coordinator("billing") if limit == "metadata_bytes" else cluster.controller()
+            is_local = limit == "metadata_bytes"
+            broker = self.coordinator("billing") if is_local else cluster.controller()
             return broker.metric(f'walrus_limit_used{{limit="{limit}"}}')
 
         for limit, remedy in (

@@ -32,21 +32,22 @@ SKIPPED = 77
 
 
 class Clients:
-    """An idempotent producer, a transactional producer, a consumer group, a readiness probe, and
-    an operator who creates and alters topics through old and new brokers."""
+    """An idempotent producer, a transactional producer, a consumer group, an exactly-once
+    copier, a readiness probe, and an operator who creates and alters topics through all brokers."""
 
     def __init__(self, servers):
         self.servers = servers
         self.config = {"bootstrap.servers": ",".join(server.kafka for server in servers),
                        "log_level": 0}
         self.acknowledged, self.committed, self.consumed = set(), set(), set()
+        self.copied = 0
         self.retentions = {}  # The acknowledged retention.ms of each of the operator's topics.
         self.errors = []
         self.restarting = None
         self.stopping = threading.Event()
         self.threads = [threading.Thread(target=self.record_failure, args=(client,), daemon=True)
-                        for client in (self.produce, self.transact, self.consume, self.probe,
-                                       self.operate)]
+                        for client in (self.produce, self.transact, self.consume, self.copy,
+                                       self.probe, self.operate)]
         for thread in self.threads:
             thread.start()
 
@@ -95,6 +96,33 @@ class Clients:
                     self.consumed.add(record.value())
         consumer.close()
 
+    def copy(self):
+        """Begins each transaction at the committed offsets, so a wrong one shows in the copies."""
+        consumer = Consumer({**self.config, "group.id": "copiers", "enable.auto.commit": False,
+                             "auto.offset.reset": "earliest", "fetch.wait.max.ms": 20})
+        producer = Producer({**self.config, "transactional.id": "copier"})
+        producer.init_transactions(PATIENCE_S)
+        partitions = [TopicPartition("events", index) for index in range(PARTITIONS)]
+        while not self.stopping.is_set():
+            try:
+                consumer.assign(consumer.committed(partitions, PATIENCE_S))
+            except KafkaException:
+                continue  # librdkafka does not repeat this request at a new coordinator.
+            records = [each for each in consumer.consume(1000, 0.2) if not each.error()]
+            if not records:
+                continue
+            producer.begin_transaction()
+            for record in records:
+                producer.produce("copies", record.value())
+            ends = {each.partition(): each.offset() + 1 for each in records}
+            producer.send_offsets_to_transaction(
+                [TopicPartition("events", index, end) for index, end in ends.items()],
+                consumer.consumer_group_metadata(), PATIENCE_S)
+            self.stopping.wait(0.2)  # The groups should move while the offsets are pending.
+            producer.commit_transaction(PATIENCE_S)
+            self.copied += len(records)
+        consumer.close()
+
     def probe(self):
         while not self.stopping.wait(0.2):
             for server in self.servers:
@@ -129,7 +157,7 @@ class Clients:
                 self.retentions[topic] = retention
 
     def counts(self):
-        return [len(self.acknowledged), len(self.committed), len(self.consumed)]
+        return [len(self.acknowledged), len(self.committed), len(self.consumed), self.copied]
 
     def make_progress(self):
         before, deadline = self.counts(), time.monotonic() + PAUSE_S
@@ -185,7 +213,7 @@ class RollingUpgrade(unittest.TestCase):
         until("three voters", lambda: len(
             json.loads(self.servers[0].get("/v1/cluster"))["metadata"]["voters"]) == 3)
         with Wire(self.servers[0].kafka) as client:
-            for topic, partitions in (("events", PARTITIONS), ("payments", 2)):
+            for topic, partitions in (("events", PARTITIONS), ("payments", 2), ("copies", 1)):
                 self.assertEqual(client.create_topic(topic, partitions), (0, None))
         self.clients = Clients(self.servers)
         self.addCleanup(self.clients.stop)
@@ -207,6 +235,7 @@ class RollingUpgrade(unittest.TestCase):
     def assert_nothing_was_lost(self):
         acknowledged = set(self.clients.acknowledged)
         until("the consumer group to catch up", lambda: acknowledged <= self.clients.consumed)
+        until("the copier to catch up", lambda: self.clients.copied >= len(acknowledged))
         self.clients.stop()
         self.assertEqual(self.clients.errors, [])
         bootstrap = self.clients.config["bootstrap.servers"]
@@ -216,6 +245,11 @@ class RollingUpgrade(unittest.TestCase):
                          sorted(self.clients.acknowledged))
         until("every committed transaction", lambda:
               sorted(read_all(bootstrap, "payments", 2)) == sorted(self.clients.committed))
+        copies = until("every copy", lambda: len(found := read_all(bootstrap, "copies", 1))
+                       == self.clients.copied and found)
+        for index in range(PARTITIONS):
+            numbers = [number for number in map(int, copies) if number % PARTITIONS == index]
+            self.assertEqual(numbers, list(range(index, numbers[-1] + 1, PARTITIONS)))
         self.assertTrue(self.clients.retentions)
         with Wire(self.servers[0].kafka) as client:
             for topic, retention in self.clients.retentions.items():

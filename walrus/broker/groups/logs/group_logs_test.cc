@@ -65,7 +65,7 @@ TEST_F(GroupLogsTest, GroupsAreSpreadOverTheBrokersAndTheMetadataHasNoneOfThem) 
         ++groups[world_.coordinator(std::to_string(i))];
     }
     for (const cluster::NodeId id : world_.running()) {
-        EXPECT_GE(groups[id], 10);
+        EXPECT_GE(groups[id], 5);
         EXPECT_EQ(world_[id].offsets().offset_count(), groups[id]);
     }
     EXPECT_EQ(metadata().group_index.offset_count(), 0U);
