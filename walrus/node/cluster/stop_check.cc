@@ -58,7 +58,11 @@ StopCheck::Without StopCheck::without_node(const cluster::Topic& topic,
                    segment.has_complete_replica(copy.node) &&
                    !(needs_space && space_.disks().is_full(copy.node, topic.id));
         }));
-    if (stays_available(topic.config, segment, copies, others_serving_)) return Without::kGoesOn;
+    // A seal that has not finished may wait for this broker, because another replica is lost in a
+    // way that the metadata does not record.
+    const bool is_sealing = segment.state == cluster::SegmentState::kSealing;
+    if (!is_sealing && stays_available(topic.config, segment, copies, others_serving_))
+        return Without::kGoesOn;
     const std::size_t at_best = std::min<std::size_t>(topic.config.replication_factor - 1, others_);
     return stays_available(topic.config, segment, at_best, others_) ? Without::kWaits
                                                                     : Without::kWaitsAlways;

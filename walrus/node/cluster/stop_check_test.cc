@@ -89,6 +89,13 @@ TEST_F(StopCheckTest, OneOfThreeMayGoAndNoSecondOne) {
     EXPECT_THAT(check(1).reasons(), IsEmpty());
 }
 
+// The seal may wait for broker 1 because another broker's replica is lost, although it is listed.
+TEST_F(StopCheckTest, AnUnfinishedSealIsAReasonToWait) {
+    const cluster::SegmentKey key{create("orders"), 1};
+    run(cluster::BeginSeal{key, state_.segment(key)->epoch});
+    EXPECT_THAT(check(1).reasons(), ElementsAre(HasSubstr("orders")));
+}
+
 TEST_F(StopCheckTest, AFullFollowerDoesNotCountTowardsTheAckQuorum) {
     create("orders");
     disks_.set(3, {.is_any_low = true, .is_any_full = true, .are_all_full = true});
