@@ -18,7 +18,7 @@ std::string coordinator_log_name(std::uint32_t number) {
 }
 
 std::uint32_t coordinator_target_factor(std::uint32_t replication_factor) {
-    return replication_factor >= 5 ? 5 : 3;
+    return replication_factor > 3 ? 5 : 3;
 }
 
 std::optional<TopicConfig> coordinator_log_config(const ClusterData& data,

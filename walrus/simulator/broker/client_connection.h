@@ -52,6 +52,9 @@ public:
             node::kafka::visit_groups(request, [&](const std::string& each) {
                 if (group.empty()) group = each;
             });
+        // Any broker gives out producer ids, so this request need not disturb the others.
+        if constexpr (Request::kKey == wire::ApiKey::kInitProducerId)
+            if (!request.transactional_id) group = group_.value_or("");
         aim_at(group);
         enqueue({wire::encode_request(id, request), options.timeout_ms,
                  decoder<Request>(id, std::move(done))});

@@ -99,6 +99,7 @@ void CheckpointChecker::check_transactions(const CheckpointImage& checkpoint,
         if (fate.has_present && fate.has_absent)
             context_.fail("checkpoint-atomicity", "checkpoint {} has a part of transaction {}",
                           broker::remote_name(checkpoint.id), transaction->number);
+    if (checkpoint.written_ms >= offsets_lost_ms_) return;
     for (TransactionChecker* const checker : transactions_) {
         const TopicImage* const topic = checkpoint.find(checker->topic());
         if (topic == nullptr) continue;
@@ -189,6 +190,7 @@ void CheckpointChecker::check_records(const CheckpointImage& checkpoint, const s
 
 void CheckpointChecker::check_commits(const CheckpointImage& checkpoint, const std::string& name,
                                       const TopicModel& past) {
+    if (checkpoint.written_ms >= offsets_lost_ms_) return;
     for (const auto& [index, partition] : checkpoint.find(name)->partitions) {
         if (partition.defect) continue;
         const std::uint64_t offset =
