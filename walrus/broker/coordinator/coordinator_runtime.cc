@@ -34,6 +34,13 @@ cluster::NodeId CoordinatorRuntime::find_leader(std::uint32_t log) {
     return cluster::kNobody;
 }
 
+bool CoordinatorRuntime::is_offline(std::uint32_t log) const {
+    constexpr std::uint64_t kFailoverTicks = 3;
+    const cluster::Topic* const found = partition(log);
+    return leaderless_ticks_.at(log) >= kFailoverTicks && found != nullptr &&
+           core_.leader_of(*found) == cluster::kNobody;
+}
+
 const cluster::Topic* CoordinatorRuntime::writable_log(std::string_view group,
                                                        std::uint32_t replication_factor) {
     if (core_.is_closed || !core_.state().has(cluster::Feature::kCoordinatorLogs)) return nullptr;
@@ -143,10 +150,14 @@ void CoordinatorRuntime::tick() {
         delete_obsolete(led, checks);
         log->drop_replaced_segments();
     }
-    if (core_.member->controller() != core_.self()) return;
-    for (std::uint32_t number = 1; number <= cluster::kCoordinatorLogs; ++number)
-        if (const cluster::Topic* const log = partition(number))
+    for (std::uint32_t number = 1; number <= cluster::kCoordinatorLogs; ++number) {
+        const cluster::Topic* const log = partition(number);
+        if (log == nullptr) continue;
+        std::uint64_t& ticks = leaderless_ticks_.at(number);
+        ticks = core_.leader_of(*log) == cluster::kNobody ? ticks + 1 : 0;
+        if (core_.member->controller() == core_.self())
             configure(number, cluster::target_factor(log->config));
+    }
 }
 
 void CoordinatorRuntime::delete_obsolete_soon() {

@@ -46,6 +46,8 @@ public:
     const cluster::Topic* writable_log(std::string_view group, std::uint32_t replication_factor);
     // Returns the log's leader, or kNobody.  Starts to create the log if it does not exist.
     cluster::NodeId find_leader(std::uint32_t log);
+    // Returns true if the log has had no leader for longer than a failover takes.
+    bool is_offline(std::uint32_t log) const;
 
     // --- on the leader of a log ---
 
@@ -88,6 +90,8 @@ private:
     const CoordinatorHooks hooks_;
     std::array<Led, cluster::kCoordinatorLogs + 1> led_;  // By number.
     std::set<std::uint32_t> configuring_;                 // The logs with a recent proposal.
+    // By number, the ticks that have found the log without a leader since it last had one.
+    std::array<std::uint64_t, cluster::kCoordinatorLogs + 1> leaderless_ticks_ = {};
     bool is_ticking_ = false;
     bool is_hurrying_ = false;
     CancelScope scope_;

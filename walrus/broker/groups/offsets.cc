@@ -414,8 +414,8 @@ Status ClusterOffsets::coordinates(std::string_view group) const {
     return is_shared(group) && !core_.is_closed ? Status() : core_.log_offsets->coordinates(group);
 }
 
-// No broker lists the groups of a log without a leader, so the controller says that some are
-// missing.
+// No broker lists the groups of a log during its failover, so the controller makes the client wait.
+// The groups of an offline log are left out, as in Kafka.
 Status ClusterOffsets::lists_groups() const {
     if (!core_.has_group_logs) return controls();
     WALRUS_RETURN_IF_ERROR(core_.log_offsets->has_loaded_all());
@@ -424,7 +424,8 @@ Status ClusterOffsets::lists_groups() const {
     if (core_.member->controller() != core_.self()) return {};
     for (std::uint32_t number = 1; number <= cluster::kCoordinatorLogs; ++number)
         if (const cluster::Topic* const log = core_.coordinators->partition(number);
-            log != nullptr && core_.leader_of(*log) == cluster::kNobody)
+            log != nullptr && core_.leader_of(*log) == cluster::kNobody &&
+            !core_.coordinators->is_offline(number))
             return Error{Errc::kBusy, fmt::format("the log {} has no leader", log->name)};
     return {};
 }

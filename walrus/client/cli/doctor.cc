@@ -313,11 +313,20 @@ private:
         }
     }
 
-    // Reports the segments that have fewer complete replicas than their replication factor.
+    // Reports the segments that have fewer complete replicas than their replication factor, and
+    // the coordinator logs that are offline.
     void check_replicas() {
         const auto response = context_.get("/v1/cluster");
         const Json cluster = Json::parse(response ? response->body : "", nullptr, false);
-        if (!cluster.is_object() || cluster.value("under_replicated_segments", 0) == 0) return;
+        if (!cluster.is_object()) return;
+        if (const int offline = cluster.value("coordinator_logs_without_leader", 0); offline > 0)
+            add("groups", Verdict::kWarning,
+                fmt::format(
+                    "{} coordinator logs have no leader, so their groups cannot join, commit "
+                    "or be listed; `walrus-cli cluster brokers` shows which brokers to start",
+                    offline),
+                {{"coordinator_logs_without_leader", offline}});
+        if (cluster.value("under_replicated_segments", 0) == 0) return;
         add("health", Verdict::kWarning,
             fmt::format("{} segments are under-replicated; see `walrus-cli cluster segments`, and "
                         "ask `walrus-cli cluster may-stop` before you stop a broker",

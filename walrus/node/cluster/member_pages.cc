@@ -11,6 +11,7 @@
 
 #include "walrus/broker/topics/topic_checks.h"
 #include "walrus/cluster/member/health/health_reporter.h"
+#include "walrus/cluster/metadata/coordinator_logs.h"
 #include "walrus/cluster/metadata/racks.h"
 #include "walrus/node/admin/admin_json.h"
 #include "walrus/node/cluster/balance_document.h"
@@ -249,6 +250,17 @@ std::vector<broker::LogStats> MemberAdmin::logs() const {
 
 std::string MemberAdmin::cluster_json(const ClusterFacts& facts) const {
     const cluster::NodeId controller = member_.controller();
+    std::uint32_t logs = 0;
+    std::uint32_t offline_logs = 0;
+    for (std::uint32_t number = 1; number <= cluster::kCoordinatorLogs; ++number) {
+        const auto* const log = member_.state().find_topic(cluster::coordinator_log_name(number));
+        if (log == nullptr) continue;
+        ++logs;
+        const cluster::Node* const leader = member_.state().node(log->last().leader.node);
+        if (log->last().state != cluster::SegmentState::kOpen || leader == nullptr ||
+            !leader->serves())
+            ++offline_logs;
+    }
     return json_document(
         {{"cluster_id", broker_.cluster().cluster_id},
          {"self", member_.identity().node},
@@ -261,6 +273,8 @@ std::string MemberAdmin::cluster_json(const ClusterFacts& facts) const {
          {"segments_led_here", facts.segments_led},
          {"under_replicated_segments", facts.under_replicated},
          {"segments_without_leader", facts.without_leader},
+         {"coordinator_logs", logs},
+         {"coordinator_logs_without_leader", offline_logs},
          {"repair", repair_json(member_, facts)},
          {"metadata", log_json(member_.metadata_facts())}});
 }

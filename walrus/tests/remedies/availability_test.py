@@ -97,6 +97,23 @@ class Changes(RemedyCase):
             TROUBLESHOOTING, "walrus-cli cluster repair-status"))
         self.expect_recovery(topic)
 
+    def test_starting_brokers_brings_back_an_offline_coordinator_log(self):
+        cluster = self.start_cluster()
+        for broker in (4, 5):
+            cluster.add(broker).wait_until_ready()
+        first = cluster.first
+        until("five voters", lambda: len(first.page("cluster")["metadata"]["voters"]) == 5)
+        self.cli(f"groups reset billing {self.topic_with_record()} --to end")
+        *_, log = (each for each in first.page("segments")["segments"] if each["topic"][0] == "@")
+        down = [cluster[each] for each in log["replicas"] if each != first.id][:2]
+        for broker in down:
+            broker.kill()
+        command = printed_command(self.expect_finding("^groups"))
+        self.assertRegex(first.run(command), rf"(?m)^ *{down[0].id} +down")
+        cluster.start_stopped()
+        self.expect_no_finding("^groups")
+        self.assertIn("billing", self.cli("groups list"))
+
     def test_an_unclean_seal_revives_a_partition_whose_only_replica_is_lost(self):
         cluster = self.start_cluster()
         self.cli("topics create orders -r 1 -c walrus.segment.records=10 "

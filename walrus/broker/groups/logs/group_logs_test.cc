@@ -191,6 +191,7 @@ TEST_F(GroupLogsTest, EveryBrokerScansAllOffsetsInTheOrderOfTheGroups) {
     ASSERT_TRUE(world_.put(1, "a", "x"));
     ASSERT_TRUE(world_.get(1, "a"));
     std::vector<OffsetCommit> offsets;
+    offsets.reserve(60);
     for (std::int32_t i = 0; i < 60; ++i)
         offsets.push_back({"wide", i, {.offset = Offset{3}, .metadata = std::string(1'000, 'm')}});
     for (int i = 0; i < 20; ++i) {
@@ -212,6 +213,27 @@ TEST_F(GroupLogsTest, AScanSaysThatItLacksTheGroupsOfAnOfflineLog) {
     world_.kill(world_.coordinator("g"));
     world_.kill(world_.running().front());
     EXPECT_FALSE(scan(world_.running().front()));
+}
+
+TEST_F(GroupLogsTest, AnOfflineLogDelaysNeitherRequestsNorTheListOfTheOtherGroups) {
+    world_.make(5);
+    const cluster::NodeId leader = world_.coordinator("g");
+    const auto replicas =
+        world_.member(leader)
+            .state()
+            .find_topic(cluster::coordinator_log_name(cluster::coordinator_log_number("g")))
+            ->last()
+            .replicas;
+    world_.kill(replicas[0].node);
+    world_.kill(replicas[1].node);
+    world_.run_for(15'000);
+    ClusterBroker& controller = world_[world_.controller()];
+    ASSERT_EQ(controller.group_router().coordinator_of("g"), -1);
+    bool has_ended = false;
+    controller.group_router().await({.groups = {"g"}, .deadline_ms = UINT64_MAX},
+                                    [&](bool) { has_ended = true; });
+    EXPECT_TRUE(has_ended);
+    EXPECT_TRUE(controller.offsets().lists_groups());
 }
 
 TEST_F(GroupLogsTest, TheOffsetsOfADeletedTopicAreFreed) {

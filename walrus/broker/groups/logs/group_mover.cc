@@ -80,6 +80,8 @@ void GroupMover::wake() {
     }
     may_have_images_ = may_have_images_ && images_.group_after("");
     bool has_work = is_any_waiting();
+    if (!has_work && std::exchange(reports_end_, false))
+        log(LogLevel::kInfo, "all consumer groups have moved to the coordinator logs");
     for (std::uint32_t log = 1; log <= cluster::kCoordinatorLogs && !has_work; ++log)
         has_work = core_.coordinators->state(log) != nullptr && !core_.log_offsets->is_ready(log);
     if (has_work) schedule(0);
@@ -147,6 +149,7 @@ void GroupMover::hand_over() {
             if (alive.expired()) return;
             is_handing_over_ = false;
             if (!result || !result->applied() || !has_groups) return;
+            reports_end_ = true;
             reached<"live groups move to coordinator logs">();
             log(LogLevel::kInfo,
                 "moving the consumer groups from the cluster metadata to the coordinator logs");

@@ -59,6 +59,7 @@ private:
     OffsetWriter writer_;
     bool is_scheduled_ = false;
     bool is_handing_over_ = false;
+    bool reports_end_ = false;  // This broker has logged the beginning of the move.
     // No group's metadata is written after the handover, so this stays false once it is.
     bool may_have_images_ = true;
     std::set<std::uint32_t> importing_;

@@ -48,7 +48,9 @@ void GroupRouter::await(Needs needs, std::function<void(bool)> done) {
 bool GroupRouter::is_met(Wait& wait, const std::string& group) {
     if (!has_logs()) return is_settled(group);
     const BrokerId coordinator = coordinator_of(group);
-    if (coordinator < 0) return false;
+    // A wait would also delay the connection's requests for other groups.
+    if (coordinator < 0)
+        return core_.coordinators->is_offline(cluster::coordinator_log_number(group));
     if (wait.needs.is_any_broker_enough) return true;
     if (std::cmp_equal(coordinator, core_.self())) {
         core_.group_mover->prefer(group);

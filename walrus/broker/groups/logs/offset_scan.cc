@@ -106,7 +106,8 @@ void OffsetScan::read_log(Source& source, std::uint64_t deadline_ms) {
     const auto on_response = [this, &source, deadline_ms](const Result<std::string>& bytes) {
         auto page = bytes ? decode_offset_page_answer(*bytes) : bytes.error();
         if (page && page->error) page = Error(*page->error);
-        if (!page && !core_.is_closed && core_.loop.now_ms() < deadline_ms)
+        if (!page && !core_.is_closed && core_.loop.now_ms() < deadline_ms &&
+            !core_.coordinators->is_offline(source.log))
             return core_.later(
                 scope_.guard([this, &source, deadline_ms] { read_log(source, deadline_ms); }),
                 kScanRetryMs);

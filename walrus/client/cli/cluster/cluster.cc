@@ -77,6 +77,10 @@ ExitCode status(const Context& context) {
                field_text(log, "learners"));
     print_line("partitions          {}, without leader {}", field_text(json, "topics"),
                field_text(json, "segments_without_leader"));
+    if (json.value("coordinator_logs", 0) > 0)
+        print_line("  coordinator logs  {}, without leader {}",
+                   field_text(json, "coordinator_logs"),
+                   field_text(json, "coordinator_logs_without_leader"));
     print_line("segments            {}, under-replicated {}", field_text(json, "segments"),
                field_text(json, "under_replicated_segments"));
     return context.finish();
