@@ -82,6 +82,10 @@ bool StopCheck::go_on() {
         if (!cluster::is_disposable(state_, topic, segment)) {
             racks_.visit(topic, segment);
             worst_ = std::max(worst_, without_node(topic, segment));
+            // This is no reason to wait, because only a restart brings a failed disk back.
+            if (segment.state == cluster::SegmentState::kSealing && segment.has_replica(node_) &&
+                !segment.has_complete_replica(node_))
+                sealing_.add(cluster::public_partition_name(topic));
         }
         space_.visit(topic, segment);
         if (&segment != &topic.last()) return 1U;
@@ -124,6 +128,11 @@ std::vector<std::string> StopCheck::notes() const {
             fmt::format("{} partitions have too few replicas to tolerate the loss of this broker, "
                         "and are unavailable until it is back: {}",
                         always_waiting_.count, always_waiting_.names));
+    if (sealing_.count > 0)
+        notes.push_back(
+            fmt::format("the failover of {} partitions may need this broker's failed replicas, so "
+                        "keep its disks until they have a leader: {}",
+                        sealing_.count, sealing_.names));
     for (const std::string& risk : racks_.risks())
         notes.push_back(
             fmt::format("until this broker is back or its replicas are replaced, {}", risk));

@@ -64,6 +64,7 @@ private:
     Without worst_ = Without::kGoesOn;  // and the result of its segments so far.
     Topics waiting_;
     Topics always_waiting_;
+    Topics sealing_;  // Those whose seal may need an incomplete replica of this broker.
 };
 
 }  // namespace walrus::node

@@ -175,6 +175,16 @@ TEST_F(StopCheckTest, AFailedReplicaDoesNotCountTowardsTheAckQuorum) {
     EXPECT_THAT(check(3).reasons(), IsEmpty());
 }
 
+TEST_F(StopCheckTest, AFailedReplicaOfAnUnfinishedSealIsAReasonToKeepTheDisks) {
+    const cluster::SegmentKey key{create("orders"), 1};
+    raise_to_version_9();
+    record(key, 3, false);
+    EXPECT_THAT(check(3).notes(), IsEmpty());
+    run(cluster::BeginSeal{key, state_.segment(key)->epoch});
+    EXPECT_THAT(check(3).reasons(), IsEmpty());
+    EXPECT_THAT(check(3).notes(), ElementsAre(HasSubstr("keep its disks")));
+}
+
 TEST_F(StopCheckTest, ManyTopicsAreCountedAndAFewNamed) {
     for (int i = 0; i < 2'000; ++i) create("t" + std::to_string(i));
     set(3, cluster::NodeState::kDown);
