@@ -222,17 +222,18 @@ class OneFullDisk(unittest.TestCase):
         if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=96m", "tmpfs", disk]).returncode:
             self.skipTest("SKIPPED: a small disk needs the permission to mount")
         self.addCleanup(subprocess.run, ["umount", "--lazy", disk], check=True)
-        (disk / "ballast").write_bytes(bytes(48 << 20))
         flags = (f"--extra-data-dirs={disk}", "--loops=3")
         server = self.enterContext(closing(start(*flags)))
         write(server, TOPICS)
         placed = topics_by_directory(server)
         full, other = (placed[f"{path}/node_1"][0] for path in (disk, server.data_dir))
+        (disk / "ballast").write_bytes(bytes(32 << 20))
         value = b"x" * 50_000
         large, offsets = batch(value), []
         with Wire(server.kafka) as client:
             while (response := client.produce(full, large))[0] == 0:
                 offsets.append(response[1])
+            self.assertTrue(offsets, "the disk was full from the start")
             # The outcome of the write that was in flight is unknown, so it has another error.
             until("a rejection", lambda: client.produce(full, large)[0] == KAFKA_STORAGE_ERROR)
             for _ in range(200):
