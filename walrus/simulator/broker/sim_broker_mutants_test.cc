@@ -113,16 +113,16 @@ struct PastFault {
 constexpr std::array<PastFault, 9> kPastFaults = {{
     {Defect::kCreationDropsPartitions, "CreationDropsPartitions", "-lost", kTopicOperator, 234},
     {Defect::kRefusedCreationOverwrites, "RefusedCreationOverwrites", "topic-torn", kTopicOperator,
-     10},
-    {Defect::kAlterLeftUnfinished, "AlterLeftUnfinished", "topic-torn", kTopicOperator, 359},
+     18},
+    {Defect::kAlterLeftUnfinished, "AlterLeftUnfinished", "topic-torn", kTopicOperator, 1067},
     {Defect::kVoterLeavesUnchecked, "VoterLeavesUnchecked", "there is no controller",
-     kClusterOperator, 598},
+     kClusterOperator, 1205},
     {Defect::kRemovalNeedsSpace, "RemovalNeedsSpace", "the space", kSpace, 26},
     {Defect::kRepairIgnoresSpace, "RepairIgnoresSpace", "disk-filled", kSpace, 864},
-    {Defect::kTimeSearchUnconfirmed, "TimeSearchUnconfirmed", "lookup-missed", kFetches, 36},
+    {Defect::kTimeSearchUnconfirmed, "TimeSearchUnconfirmed", "lookup-missed", kFetches, 67},
     {Defect::kFetchExceedsMaxBytes, "FetchExceedsMaxBytes", "fetch-too-large", kFetches, 2},
     {Defect::kRecoveryForgetsExtents, "RecoveryForgetsExtents", "record-lost", kBucketOperator,
-     185},
+     415},
 }};
 
 class BrokerDefect : public ::testing::TestWithParam<PastFault> {
