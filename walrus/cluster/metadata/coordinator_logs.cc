@@ -46,4 +46,17 @@ std::optional<TopicConfig> coordinator_log_config(const ClusterData& data,
                                     {kTargetFactorSetting, std::to_string(target_factor)}}};
 }
 
+bool has_unreplicated_coordinator_log(const ClusterData& data) {
+    for (auto at = data.topic_ids.lower_bound(kCoordinatorLogPrefix);
+         at != data.topic_ids.end() && at->first.starts_with(kCoordinatorLogPrefix); ++at)
+        for (const auto& [number, segment] : data.topics.at(at->second).segments) {
+            if (segment.state == SegmentState::kSealed && segment.length == 0) continue;
+            const auto is_complete = [&](const ReplicaId& replica) {
+                return segment.has_complete_replica(replica.node);
+            };
+            if (std::ranges::count_if(segment.replicas, is_complete) < 2) return true;
+        }
+    return false;
+}
+
 }  // namespace walrus::cluster

@@ -23,7 +23,7 @@ inline bool is_hidden(const Topic& partition) {
     return partition.is_companion() || is_coordinator_log(partition);
 }
 
-// Returns the number of the log that has the state of a group.
+// Returns the number of the log that has the state of a group or of a transactional id.
 std::uint32_t coordinator_log_number(std::string_view group);
 std::string coordinator_log_name(std::uint32_t number);
 
@@ -35,5 +35,8 @@ std::uint32_t coordinator_target_factor(std::uint32_t replication_factor);
 // cluster has now.  Returns nothing if too few of them are live for its segments.
 std::optional<TopicConfig> coordinator_log_config(const ClusterData& data,
                                                   std::uint32_t target_factor);
+
+// Returns true if some log has records, or takes them, on only one broker.
+bool has_unreplicated_coordinator_log(const ClusterData& data);
 
 }  // namespace walrus::cluster

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "walrus/base/defect.h"
+#include "walrus/cluster/metadata/coordinator_logs.h"
 
 namespace walrus::member {
 namespace {
@@ -30,13 +31,26 @@ void VoterChanges::tick(const std::set<cluster::NodeId>& leaving, std::uint64_t 
             {.steps = {{raft::ConfChangeKind::kAddLearner, *leaving.begin()}}}));
     const auto step =
         selection_.next_step(raft_.conf(), raft_.promotable_learners(), leaving, now_ms);
-    if (!step) return;
+    if (!step) awaits_logs_since_ms_.reset();
+    if (!step || (leaving.empty() && awaits_coordinator_logs(*step, now_ms))) return;
     if (!probe_ || probe_->term != raft_.term() || now_ms - probe_->started_ms >= kProbeLifetimeMs)
         probe_ = Probe{raft_.term(), raft_.heartbeat_round(), raft_.log().commit_index(), now_ms};
     if (!leaves_live_majority(*probe_, *step)) return;
     // Raft rejects the change while another one is in flight.  A later tick then repeats it.
     static_cast<void>(raft_.propose_conf_change({.steps = {*step}}));
     probe_.reset();
+}
+
+// Operators take three voters to mean that the cluster survives the loss of any broker, and cannot
+// see the coordinator logs among their topics.  A log that gains no replica must not keep the
+// metadata from surviving a failure, so the wait is limited.
+bool VoterChanges::awaits_coordinator_logs(const raft::ConfChangeStep& step, std::uint64_t now_ms) {
+    constexpr std::uint64_t kLongestWaitMs = 10'000;
+    if (step.kind != raft::ConfChangeKind::kAddVoter || raft_.conf().voters.size() != 2 ||
+        !cluster::has_unreplicated_coordinator_log(state_.data()))
+        return false;
+    awaits_logs_since_ms_ = awaits_logs_since_ms_.value_or(now_ms);
+    return now_ms - *awaits_logs_since_ms_ < kLongestWaitMs;
 }
 
 void VoterChanges::drop_removed_learner() {

@@ -41,6 +41,8 @@ private:
 
     // Takes one removed broker that no longer votes out of the configuration.
     void drop_removed_learner();
+    // Returns true while a promotion waits for the coordinator logs to gain replicas.
+    bool awaits_coordinator_logs(const raft::ConfChangeStep& step, std::uint64_t now_ms);
     bool has_responded(const Probe& probe, cluster::NodeId broker) const;
     bool leaves_live_majority(const Probe& probe, const raft::ConfChangeStep& step) const;
 
@@ -48,6 +50,7 @@ private:
     raft::Raft& raft_;
     VoterSelection selection_;
     std::optional<Probe> probe_;
+    std::optional<std::uint64_t> awaits_logs_since_ms_;
 };
 
 }  // namespace walrus::member
