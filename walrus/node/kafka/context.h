@@ -28,6 +28,7 @@ struct Context {
     const Listener* listener = nullptr;  // Null: kafka_port.
     std::shared_ptr<OutageAges> outages = std::make_shared<OutageAges>();
     traffic::LoopTraffic* traffic = nullptr;  // That of the main loop.
+    bool has_missed_barrier = false;  // The request has waited in vain for current metadata.
 };
 
 // Who asks.

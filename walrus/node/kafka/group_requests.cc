@@ -188,6 +188,9 @@ OffsetFetchGroupResponse committed_of(const Context& context, const Call& call,
     // The group "" is the shared cursor of the text protocol.
     response.error = asked.group_id.empty() ? ErrorCode::kInvalidGroupId
                                             : context.groups.refusal(asked.group_id);
+    // The name of a topic may stand for a later topic by now, which has no offsets.
+    if (response.error == ErrorCode::kNone && context.has_missed_barrier)
+        response.error = ErrorCode::kCoordinatorLoadInProgress;
     if (!asker.may(Operation::kDescribe, Resource::kGroup, asked.group_id))
         response.error = ErrorCode::kGroupAuthorizationFailed;
     if (response.error == ErrorCode::kNone && asked.member_id && asked.member_epoch >= 0)

@@ -20,7 +20,8 @@ walrus_test(walrus_sim_broker_test LABEL sim
             SOURCES deposed_coordinator_test.cc sim_broker_test.cc ../sim_shrink.cc
                     scripted/raft_races_test.cc scripted/stalled_shard_test.cc
                     scripted/transaction_races_test.cc scripted/single_broker_test.cc
-                    scripted/append_order_test.cc checkers/topic_model_test.cc
+                    scripted/append_order_test.cc scripted/lagging_coordinator_test.cc
+                    checkers/topic_model_test.cc
             DEPS walrus_broker_simulator)
 
 walrus_test(walrus_sim_broker_mutants_test LABEL sim SOURCES sim_broker_mutants_test.cc

@@ -97,15 +97,10 @@ std::optional<broker::GroupRouter::Needs> coordinator_needs(broker::Broker& brok
         needs.needs_current_metadata =
             router.has_logs() &&
             (is_standby_commit(frame) || has_unknown_partition(broker, request.topics));
-    // A restored topic has its offsets from the moment at which it exists.
-    if constexpr (Request::kKey == wire::ApiKey::kOffsetFetch) {
-        const auto is_unknown = [&](const auto& asked) {
-            return asked.topics && has_unknown_partition(broker, *asked.topics);
-        };
-        needs.needs_current_metadata =
-            router.has_logs() &&
-            (is_unknown(request) || std::ranges::any_of(request.groups, is_unknown));
-    }
+    // A restored topic has its offsets from the moment at which it exists, and a topic that was
+    // deleted and created again has none.
+    if constexpr (Request::kKey == wire::ApiKey::kOffsetFetch)
+        needs.needs_current_metadata = router.has_logs();
     visit_groups(request, [&](const std::string& group) {
         if (group.empty() || (router.is_settled(group) && !needs.needs_current_metadata)) return;
         if (!needs.is_any_broker_enough || !router.has_logs() || router.coordinator_of(group) < 0)

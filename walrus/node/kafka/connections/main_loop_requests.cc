@@ -77,6 +77,7 @@ void MainLoopRequests::handle_request(const RequestOrigin& origin, Session& sess
                                       const RequestFrame& frame, Request request, Call& call) {
     Context context = context_;
     context.listener = origin.listener;
+    context.has_missed_barrier = std::exchange(session.has_missed_barrier, false);
     if constexpr (std::is_same_v<Request, OffsetCommitRequest>) {
         if (frame.client_id && is_fenced_standby_service(context.broker, *frame.client_id))
             call.asker.deny_all();
@@ -140,6 +141,8 @@ void MainLoopRequests::release(ConnectionId connection, bool is_metadata_current
         HeldRequest next = std::move(found->second.held.front());
         found->second.held.pop_front();
         next.origin.has_input_ended = found->second.has_input_ended;
+        found->second.has_missed_barrier = next.frame.key() == ApiKey::kOffsetFetch &&
+                                           next.deadline_ms == 0 && !is_metadata_current;
         // The service connects again, and so repeats the check of its fence.
         if (next.deadline_ms == 0 && !is_metadata_current && is_standby_commit(next.frame) &&
             context_.broker.group_router().has_logs())

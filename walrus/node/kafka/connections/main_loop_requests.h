@@ -62,6 +62,7 @@ private:
         std::shared_ptr<StandaloneCommit> last_commit;
         bool has_input_ended = false;
         bool is_waiting = false;
+        bool has_missed_barrier = false;  // It describes the request that release() executes.
     };
 
     // Executes the request, or makes it the session's first held request if it has to wait for its
