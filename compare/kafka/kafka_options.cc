@@ -23,7 +23,7 @@ namespace {
 using harness::Durability;
 using harness::Settings;
 
-constexpr std::uint64_t kMostNodes = 9;
+constexpr std::uint64_t kMostNodes = 32;
 constexpr std::uint64_t kUsualReplication = 3;
 constexpr std::uint64_t kNsPerMs = 1'000'000;
 constexpr std::array<std::string_view, 5> kCompressions = {"none", "gzip", "snappy", "lz4", "zstd"};
