@@ -25,7 +25,7 @@ WORK = ROOT / "build/spec"
 PROGRAMS = ROOT / "build/gate/walrus/simulator"
 
 # Each of these models is one module, which has the name of its configuration and its known bugs.
-SELF_CONTAINED = ["ShareState", "GroupOffsets", "ReadFloor"]
+SELF_CONTAINED = ["ShareState", "GroupOffsets", "ReadFloor", "TransactionMarkers"]
 SMALL = ["SegmentSmall", *SELF_CONTAINED]
 MODELS = ["SegmentSmall", "Segment", "SegmentForgets", "SegmentRepairs", "Topic", *SELF_CONTAINED]
 SEEDS = 100

@@ -90,7 +90,8 @@ class SpecificationAndScriptsAgree(unittest.TestCase):
 
     def test_bugs_of_self_contained_models_name_a_guard_and_a_checked_invariant(self) -> None:
         known = [bug for bug in spec.bugs() if bug.module in spec.SELF_CONTAINED]
-        self.assertEqual({bug.module for bug in known}, {"GroupOffsets", "ReadFloor"})
+        self.assertEqual({bug.module for bug in known},
+                         {"GroupOffsets", "ReadFloor", "TransactionMarkers"})
         for bug in known:
             text = (spec.SPEC / f"{bug.module}.tla").read_text()
             self.assertRegex(text, rf"\n{bug.replaces}\b.* ==")

@@ -34,7 +34,10 @@ walrus_room(broker
           share/share_config.h share/share_context.h share/share_coordinator.h share/share_group.h
           share/share_groups.h share/share_options.h share/share_request.h share/share_sessions.h
           share/state_writer.h groups/group_operations.h share/state_client.h
-          groups/logs/group_router.h groups/logs/offset_scan.h
+          groups/logs/group_router.h groups/logs/offset_scan.h partition/known_transactions.h
+          transactions/commit_hold.h transactions/transaction_queries.h
+          transactions/transaction_request.h transactions/logs/transaction_entries.h
+          coordinator/coordinator_state.h
   SOURCES call_codec.cc call_router.cc cluster_broker.cc compaction/compaction.cc
           compaction/compaction_plan.cc compaction/compactor.cc compaction/key_sieve.cc
           compaction/key_table.cc
@@ -74,7 +77,10 @@ walrus_room(broker
           coordinator/coordinator_state.cc share/state_client.cc share/state_service.cc
           groups/logs/group_calls.cc groups/logs/group_entries.cc groups/logs/group_mover.cc
           groups/logs/group_router.cc groups/logs/log_offsets.cc groups/logs/offset_scan.cc
-          groups/logs/read_floors.cc groups/offset_views.cc
+          groups/logs/read_floors.cc groups/offset_views.cc groups/logs/pending_audit.cc
+          partition/known_transactions.cc transactions/transaction_queries.cc
+          transactions/logs/logged_ids.cc transactions/logs/logged_transactions.cc
+          transactions/logs/transaction_calls.cc transactions/logs/transaction_entries.cc
   COLD_SOURCES
           groups/migration/classic_members.cc groups/migration/consumer_protocol.cc
           groups/migration/protocol_change.cc remote/bucket_owner.cc remote/checkpoint_reader.cc
@@ -88,6 +94,7 @@ walrus_room(broker
           topics/remote_configs.cc topics/start_offsets.cc topics/topic_admin.cc
           topics/topic_checks.cc topics/topic_conversion.cc topics/topic_defaults.cc
           topics/topic_finisher.cc topics/topic_requests.cc topics/topic_updater.cc
+          transactions/logs/transaction_mover.cc transactions/transaction_administration.cc
           transactions/forced_abort.cc upgrade/group_offsets.cc upgrade/offset_record.cc
   DEPS    walrus::base walrus::cluster_member walrus::cluster_segments walrus::env walrus::net
           walrus::objectstore walrus::protocol walrus::records walrus::wal
@@ -119,6 +126,7 @@ walrus_room(broker
           compaction/lost_outputs_test.cc compaction/compaction_plan_test.cc
           compaction/key_sieve_test.cc
           groups/logs/group_entries_test.cc groups/logs/group_logs_test.cc
+          transactions/logs/logged_transactions_test.cc
           cancel_scope_test.cc peer_questions_test.cc
           groups/offset_writer_test.cc partition/recompression_test.cc
   TEST_DEPS walrus::testing

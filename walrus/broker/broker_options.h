@@ -52,8 +52,8 @@ struct ClusterBrokerOptions {
 
     // Runs the recompression of a batch on another thread.  If it is empty, the loop does that.
     std::function<void(std::function<void()>)> run_compression = {};
-    // If it is false, this broker never moves the groups to the coordinator logs as the controller.
-    // Tests thus keep the state that a cluster has between its upgrade and the move.
+    // If it is false, this broker never moves groups and transactions to the coordinator logs as
+    // the controller.  Tests thus keep the state of a cluster between its upgrade and the move.
     bool uses_group_logs = true;
     // The groups of this coordinator log, or of all logs if it is 0, may have had another
     // coordinator.  Their members in memory must be forgotten.

@@ -165,6 +165,36 @@ template <class Io>
 void fields(Io& io, Like<Io, SlowestOffsetsAnswer>& answer) {
     io(answer.error, answer.positions);
 }
+template <class Io>
+void fields(Io& io, Like<Io, DecidedMarkersCall>& call) {
+    io(call.partitions, call.marker.producer, call.marker.epoch, call.marker.serial,
+       call.marker.commits);
+}
+constexpr TransactionStateCall::Action last_of(TransactionStateCall::Action) {
+    return TransactionStateCall::Action::kAbort;
+}
+template <class Io>
+void fields(Io& io, Like<Io, TransactionStateCall>& call) {
+    io(call.action, call.producer, call.epoch, call.transactional_id, call.partitions,
+       call.is_routed);
+}
+template <class Io>
+void fields(Io& io, Like<Io, TransactionStateAnswer>& answer) {
+    io(answer.error_code, answer.transactional_id, answer.epoch, answer.state, answer.serial,
+       answer.partitions);
+}
+template <class Io>
+void fields(Io& io, Like<Io, CommitHoldCall>& call) {
+    io(call.log, call.hold_ms, call.is_brief, call.lists_commits);
+}
+template <class Io>
+void fields(Io& io, Like<Io, Participants>& participants) {
+    io(participants.partitions, participants.groups);
+}
+template <class Io>
+void fields(Io& io, Like<Io, CommitHoldAnswer>& answer) {
+    io(answer.error_code, answer.stamp, answer.committing);
+}
 
 namespace {
 
@@ -183,10 +213,12 @@ enum class AnswerKind : std::uint8_t {
     kTraffic,
     kJoinTransaction,
     kOffsetPage,
-    kSlowestOffsets
+    kSlowestOffsets,
+    kTransactionState,
+    kCommitHold
 };
 constexpr AnswerKind last_of(AnswerKind) {
-    return AnswerKind::kSlowestOffsets;
+    return AnswerKind::kCommitHold;
 }
 
 template <class Answer>
@@ -281,6 +313,12 @@ std::string encode_answer(const OffsetPageAnswer& answer) {
 std::string encode_answer(const SlowestOffsetsAnswer& answer) {
     return encode(AnswerKind::kSlowestOffsets, answer);
 }
+std::string encode_answer(const TransactionStateAnswer& answer) {
+    return encode(AnswerKind::kTransactionState, answer);
+}
+std::string encode_answer(const CommitHoldAnswer& answer) {
+    return encode(AnswerKind::kCommitHold, answer);
+}
 
 Result<AppendAnswer> decode_append_answer(std::string_view bytes) {
     return decode<AppendAnswer>(AnswerKind::kAppend, bytes);
@@ -320,6 +358,12 @@ Result<OffsetPageAnswer> decode_offset_page_answer(std::string_view bytes) {
 }
 Result<SlowestOffsetsAnswer> decode_slowest_offsets_answer(std::string_view bytes) {
     return decode<SlowestOffsetsAnswer>(AnswerKind::kSlowestOffsets, bytes);
+}
+Result<TransactionStateAnswer> decode_transaction_state_answer(std::string_view bytes) {
+    return decode<TransactionStateAnswer>(AnswerKind::kTransactionState, bytes);
+}
+Result<CommitHoldAnswer> decode_commit_hold_answer(std::string_view bytes) {
+    return decode<CommitHoldAnswer>(AnswerKind::kCommitHold, bytes);
 }
 
 }  // namespace broker

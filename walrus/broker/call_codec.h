@@ -17,6 +17,7 @@
 #include "walrus/broker/types.h"
 #include "walrus/cluster/member/member.h"
 #include "walrus/records/batch.h"
+#include "walrus/broker/transactions/transaction.h"
 
 namespace walrus::broker {
 
@@ -188,10 +189,55 @@ struct SlowestOffsetsCall {
     bool operator==(const SlowestOffsetsCall&) const = default;
 };
 
+// The next three need coordinator logs.
+
+// The end of one transaction.
+struct Marker {
+    cluster::ProducerId producer = 0;
+    std::uint16_t epoch = 0;
+    std::uint64_t serial = 0;
+    bool commits = false;
+
+    bool operator==(const Marker&) const = default;
+};
+// Append the marker to those partitions that you lead.  The response is a MarkersAnswer.
+struct DecidedMarkersCall {
+    std::vector<cluster::TopicId> partitions = {};
+    Marker marker = {};
+
+    bool operator==(const DecidedMarkersCall&) const = default;
+};
+// Report the producer's transaction to the leader of these partitions.
+struct TransactionStateCall {
+    enum class Action : std::uint8_t {
+        kRead,
+        kAdd,    // First add the partitions, and begin a transaction if necessary.
+        kAbort,  // First abort the open transaction if it has one of the partitions.
+    };
+
+    Action action = Action::kRead;
+    cluster::ProducerId producer = 0;
+    std::uint16_t epoch = 0;
+    std::string transactional_id = {};  // If it is not empty, it must have this producer id.
+    std::vector<cluster::TopicId> partitions = {};  // They ascend.
+    bool is_routed = false;  // If it is false, pass the call on to the coordinator.
+
+    bool operator==(const TransactionStateCall&) const = default;
+};
+// Change the log's CommitHold if `hold_ms` is set, and report the log's commits, if you lead it.
+struct CommitHoldCall {
+    std::uint32_t log = 0;
+    std::optional<std::uint64_t> hold_ms = {};
+    bool is_brief = false;
+    bool lists_commits = false;
+
+    bool operator==(const CommitHoldCall&) const = default;
+};
+
 using Call = std::variant<AppendCall, GetCall, ReadCall, MarkCall, AddPartitionsCall,
                           HighWatermarksCall, CutCall, UploadCall, MarkersCall, QuorumCall,
                           PartitionEndsCall, ShareStatesCall, TrafficCall, JoinTransactionCall,
-                          GroupMarkerCall, OffsetPageCall, SlowestOffsetsCall>;
+                          GroupMarkerCall, OffsetPageCall, SlowestOffsetsCall, DecidedMarkersCall, TransactionStateCall, CommitHoldCall>;
 
 struct AppendAnswer {
     AppendOutcome outcome = AppendOutcome::kFailed;
@@ -247,6 +293,26 @@ struct SlowestOffsetsAnswer {
     std::optional<Error> error = {};
     std::map<cluster::TopicId, Offset> positions = {};
 };
+struct TransactionStateAnswer {
+    std::uint16_t error_code = 0;       // It is one of Kafka's.
+    std::string transactional_id = {};  // It is empty unless the producer id was found.
+    std::uint16_t epoch = 0;
+    TransactionState state = TransactionState::kEmpty;
+    std::uint64_t serial = 0;                       // It is 0 without an unfinished transaction.
+    std::vector<cluster::TopicId> partitions = {};  // Those of the call that the transaction has.
+
+    // Returns false if the coordinator could not be asked, or could not store the change.
+    bool is_conclusive() const {
+        const auto error = static_cast<ErrorCode>(error_code);
+        return error != ErrorCode::kNotCoordinator && error != ErrorCode::kInvalidCommitOffsetSize &&
+               error != ErrorCode::kCoordinatorLoadInProgress && error != ErrorCode::kCoordinatorNotAvailable;
+    }
+};
+struct CommitHoldAnswer {
+    std::uint16_t error_code = 0;  // The fields are those of CommitActivity.
+    std::uint64_t stamp = 0;
+    std::vector<Participants> committing = {};
+};
 
 std::string encode_call(const Call& call);
 Result<Call> decode_call(std::string_view bytes);
@@ -264,6 +330,8 @@ std::string encode_answer(const TrafficAnswer& answer);
 std::string encode_answer(const JoinTransactionAnswer& answer);
 std::string encode_answer(const OffsetPageAnswer& answer);
 std::string encode_answer(const SlowestOffsetsAnswer& answer);
+std::string encode_answer(const TransactionStateAnswer& answer);
+std::string encode_answer(const CommitHoldAnswer& answer);
 // kCorruption, kUnsupported: what came is no such answer.
 Result<AppendAnswer> decode_append_answer(std::string_view bytes);
 Result<GetAnswer> decode_get_answer(std::string_view bytes);
@@ -278,5 +346,7 @@ Result<TrafficAnswer> decode_traffic_answer(std::string_view bytes);
 Result<JoinTransactionAnswer> decode_join_transaction_answer(std::string_view bytes);
 Result<OffsetPageAnswer> decode_offset_page_answer(std::string_view bytes);
 Result<SlowestOffsetsAnswer> decode_slowest_offsets_answer(std::string_view bytes);
+Result<TransactionStateAnswer> decode_transaction_state_answer(std::string_view bytes);
+Result<CommitHoldAnswer> decode_commit_hold_answer(std::string_view bytes);
 
 }  // namespace walrus::broker

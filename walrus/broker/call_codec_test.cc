@@ -49,6 +49,24 @@ TEST(CallCodec, TheCallsOfACheckpointHaveTheseBytes) {
     EXPECT_EQ(decode_cut_answer(response)->cuts, upload.goals);
 }
 
+TEST(CallCodec, TheCallsOfTransactionsHaveTheseBytes) {
+    const std::string partitions = "010000000900000000000000";
+    const std::string producer = "01000000000000000200";  // and its epoch
+    for (const auto& [call, hex] : std::vector<std::pair<Call, std::string>>{
+             {DecidedMarkersCall{{9}, {1, 2, 3, true}},
+              "0111" + partitions + producer + "030000000000000001"},
+             {TransactionStateCall{TransactionStateCall::Action::kAdd, 1, 2, "p", {9}, true},
+              "011201" + producer + "0100000070" + partitions + "01"},
+             {CommitHoldCall{5, 6, true, false}, "0113050000000106000000000000000100"}}) {
+        EXPECT_EQ(to_hex(encode_call(call)), hex);
+        EXPECT_EQ(decode_call(encode_call(call)).value(), call);
+    }
+    EXPECT_EQ(to_hex(encode_answer(TransactionStateAnswer{0, "p", 2, TransactionState::kOngoing, 3, {9}})),
+              "010d000001000000700200010300000000000000" + partitions);
+    EXPECT_EQ(to_hex(encode_answer(CommitHoldAnswer{51, 4, {{{9}, {"g"}}}})),
+              "010e3300040000000000000001000000" + partitions + "010000000100000067");
+}
+
 TEST(CallCodec, ATrafficCallHasTheseBytes) {
     const Call call = TrafficCall{"q"};
     EXPECT_EQ(to_hex(encode_call(call)), "010c0100000071");

@@ -12,6 +12,7 @@
 #include "walrus/broker/transactions/implicit_adds.h"
 #include "walrus/broker/transactions/markers.h"
 #include "walrus/records/batch_check.h"
+#include "walrus/broker/transactions/logs/transaction_calls.h"
 
 namespace walrus::broker {
 namespace {
@@ -63,6 +64,10 @@ void CallRouter::answer(const MarkCall& call, const Respond& done) {
 }
 
 void CallRouter::answer(const MarkersCall& call, const Respond& done) {
+    write_markers(core_, call, done);
+}
+
+void CallRouter::answer(const DecidedMarkersCall& call, const Respond& done) {
     write_markers(core_, call, done);
 }
 

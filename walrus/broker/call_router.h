@@ -35,6 +35,7 @@ private:
     void answer(const HighWatermarksCall& call, const Respond& done);
     void answer(const MarkCall& call, const Respond& done);
     void answer(const MarkersCall& call, const Respond& done);
+    void answer(const DecidedMarkersCall& call, const Respond& done);
     void answer(const QuorumCall& call, const Respond& done);
     void answer(const PartitionEndsCall& call, const Respond& done);
     void answer(const ShareStatesCall& call, const Respond& done);

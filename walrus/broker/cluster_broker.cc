@@ -25,6 +25,7 @@
 #include "walrus/cluster/metadata/topics/partition_config.h"
 #include "walrus/records/batch_check.h"
 #include "walrus/records/record_batch.h"
+#include "walrus/broker/transactions/logs/logged_transactions.h"
 
 namespace walrus::broker {
 
@@ -91,6 +92,8 @@ ClusterBroker::ClusterBroker(ClusterBrokerOptions options, net::Loop& loop,
     core_.transactions = &transactions_;
     coordinators_ = std::make_unique<CoordinatorRuntime>(core_, coordinator_hooks());
     core_.coordinators = coordinators_.get();
+    logged_transactions_ = std::make_unique<LoggedTransactions>(core_);
+    core_.logged_transactions = logged_transactions_.get();
     log_offsets_ = std::make_unique<LogOffsets>(core_);
     core_.log_offsets = log_offsets_.get();
     group_mover_ = std::make_unique<GroupMover>(core_);
@@ -121,15 +124,18 @@ CoordinatorHooks ClusterBroker::coordinator_hooks() {
                 },
             .leadership_changed = [this](std::uint32_t log) { offsets_.leadership_changed(log); },
             .entry_changed = [this](std::uint32_t log, std::string_view key,
-                                    int growth) { log_offsets_->entry_changed(log, key, growth); },
+                                    int growth) { log_offsets_->entry_changed(log, key, growth);
+ logged_transactions_->entry_changed(log, key, growth); },
             .loaded =
                 [this](std::uint32_t log) {
                     if (core_.has_group_logs) share_groups_->coordinator().forget_members(log);
+                    if (core_.has_group_logs) logged_transactions_->loaded(log);
                     group_mover_->wake();
                 },
             .unloaded =
                 [this](std::uint32_t log) {
                     log_offsets_->unloaded(log);
+                    logged_transactions_->unloaded(log);
                     if (core_.has_group_logs) forget_members(log);
                 }};
 }
@@ -164,6 +170,7 @@ void ClusterBroker::close() {
     share_groups_->sessions().close();
     share_states_->close();
     coordinators_->close();
+    logged_transactions_->close();
     group_mover_->close();
     transactions_.reset();
     proposer_.close();
@@ -283,10 +290,9 @@ void ClusterBroker::follow_group_logs() {
         core_.has_group_logs = true;
         forget_members(kAllLogs);
         offsets_.groups_moved();
-        // The handover has ended the transaction coordinator's epoch, if there was one.
-        if (core_.state().note(kTransactionReignNote).version ==
-            core_.state().note(cluster::kGroupLogsNote).version)
-            transactions_.reset();
+        transactions_.reset();
+        for (std::uint32_t log = 1; log <= cluster::kCoordinatorLogs; ++log)
+            if (coordinators_->state(log) != nullptr) logged_transactions_->loaded(log);
     }
     group_mover_->wake();
 }

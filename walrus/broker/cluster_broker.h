@@ -135,7 +135,7 @@ private:
         void put(std::size_t index, ClusterPartitionView* partition);
     };
     CoordinatorHooks coordinator_hooks();
-    // Notices that the groups have moved to the coordinator logs, and lets the move continue.
+    // Notices the handover to the coordinator logs, and lets the move continue.
     void follow_group_logs();
     // Forgets the members of the groups of a coordinator log, or of kAllLogs.
     void forget_members(std::uint32_t log);
@@ -169,6 +169,7 @@ private:
     ClusterRecords records_;
     CallRouter calls_{core_, records_, [this](cluster::TopicId id) { return find_partition(id); }};
     std::unique_ptr<CoordinatorRuntime> coordinators_;
+    std::unique_ptr<LoggedTransactions> logged_transactions_;
     std::unique_ptr<LogOffsets> log_offsets_;
     std::unique_ptr<GroupMover> group_mover_;
     std::unique_ptr<ReadFloors> read_floors_;

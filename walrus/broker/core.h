@@ -22,6 +22,7 @@
 #include "walrus/cluster/member/member.h"
 #include "walrus/cluster/metadata/coordinator_logs.h"
 #include "walrus/net/loop.h"
+#include "walrus/cluster/metadata/group_logs.h"
 
 namespace walrus::broker {
 
@@ -29,13 +30,16 @@ class CoordinatorRuntime;
 class GroupMover;
 class GroupOperations;
 class ImplicitAdds;
+class LoggedTransactions;
 class LogOffsets;
 class ReadFloors;
 class ReadLeases;
 class RemoteReader;
 class RemoteStorage;
+class ShardBroker;
 class ShardClient;
 class ShareStateClient;
+class TransactionQueries;
 class TrimQueue;
 
 // For member::MemberOptions: of a record batch.
@@ -63,7 +67,10 @@ struct Core {
     // A closed broker starts no work and has no partitions.  Its timers and callbacks can outlive
     // the member, so they check this first.
     bool is_closed = false;
+    ShardBroker* shard_broker = nullptr;
     ImplicitAdds* implicit_adds = nullptr;
+    TransactionQueries* transaction_queries = nullptr;
+    bool has_seen_logs = false;  // It caches has_coordinator_logs().
     // Appends that partitions hold back or pass on to their leaders, and PUTs.
     WaitingRoom::Total waiting_bytes = std::make_shared<std::atomic<std::uint64_t>>();
     // The part of `compaction_key_bytes` that the compactions of all shards use.
@@ -88,6 +95,14 @@ struct Core {
         };
         if (after_ms == 0) return loop.post(std::move(guarded));
         loop.after_ms(after_ms, std::move(guarded));
+    }
+
+    // Returns true if the main loop has applied the handover to the coordinator logs.  If it is
+    // false, all that was read from the metadata before the call is from before the handover.
+    bool has_coordinator_logs() {
+        has_seen_logs = has_seen_logs ||
+                        (!is_closed && member->lock_notes().note(cluster::kGroupLogsNote).version != 0);
+        return has_seen_logs;
     }
 
     bool is_draining() const {
@@ -150,6 +165,7 @@ struct MainCore : Core {
     TrimQueue* trims = nullptr;
     GroupOperations* group_operations = nullptr;
     TransactionCoordinator* transactions = nullptr;
+    LoggedTransactions* logged_transactions = nullptr;
     CoordinatorRuntime* coordinators = nullptr;
     LogOffsets* log_offsets = nullptr;
     GroupMover* group_mover = nullptr;

@@ -35,6 +35,7 @@ enum class Mutant : std::uint8_t {
     kCheckpointKeepsHalfTopic,  // A checkpoint keeps the uploaded partitions of a deleted topic.
     kEndFromLocalReplica,  // A broker reports ends and lags without asking the partition's leader.
     kShareLogIgnored,      // A new leader continues from the state in the metadata.
+    kMarkerEndsAnyTransaction,  // A leader appends a marker without comparing its serial.
     kCount,
 };
 

@@ -36,11 +36,17 @@ inline std::string producer_note(std::uint64_t producer) {
 
 // Exists while the transactional id has an unfinished transaction (open_transaction_index.h).
 inline constexpr std::string_view kOpenTransactionNotes = "transaction-open/";
+inline std::string open_transaction_note(std::string_view name) {
+    return std::string(kOpenTransactionNotes).append(name);
+}
 // Exists once every unfinished transaction has such a note.
 inline constexpr const char* kOpenTransactionsIndexedNote = "cluster/transactions/indexed";
 
 // Written by each node that begins to coordinate transactions; its version fences the one before.
 inline constexpr const char* kTransactionReignNote = "cluster/transactions";
+
+// Written by each recovery from survivors.  The transactions that were open then must be aborted.
+inline constexpr const char* kRecoveryNote = "cluster/transactions/recovered";
 
 // Users, ACLs and quotas (spec/access.md).
 inline constexpr const char* kAccessNote = "cluster/access";

@@ -40,6 +40,8 @@ struct AppendOptions {
     bool adds_partition = false;
     // The result of records::check_batch() for these bytes, if the caller already has it.
     const records::CheckedBatch* checked = nullptr;
+    // If it is not empty, the producer of a transactional batch must belong to this id.
+    std::string_view transactional_id = {};
 };
 
 // Key and value as Kafka names them ("flush.messages", "retention.ms"); validated by the broker.

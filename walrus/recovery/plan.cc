@@ -19,6 +19,7 @@
 #include "walrus/cluster/metadata/removed_brokers.h"
 #include "walrus/cluster/metadata/snapshot_codec.h"
 #include "walrus/records/chain_hash.h"
+#include "walrus/cluster/metadata/group_logs.h"
 
 namespace walrus::recovery {
 namespace {
@@ -113,7 +114,10 @@ private:
         }
     }
 
+    // The coordinator logs abort their own open transactions when they see the new entry.
     void abort_transactions() {
+        report_.has_uncounted_transactions = cluster::has_group_logs(data_);
+        if (report_.has_uncounted_transactions) set_note(broker::kRecoveryNote, "recovered");
         for (auto& [name, note] : data_.notes) {
             if (!name.starts_with(broker::kTransactionNotes)) continue;
             auto transaction = broker::decode_transaction(note.text);

@@ -43,6 +43,8 @@ struct Report {
     std::uint64_t lowered_min_in_sync = 0;        // These two count partitions.
     std::uint64_t cleared_assignments = 0;
     std::uint64_t aborted_transactions = 0;
+    // The coordinator logs have further open transactions, if any, and abort them at their start.
+    bool has_uncounted_transactions = false;
     // Some lost records were uploaded after an open transaction that the metadata does not list, so
     // only a restore can read them.
     bool has_losses_in_checkpoints = false;

@@ -48,6 +48,8 @@ public:
 
     // Returns null while the log is loading.  The state is outdated if this broker was deposed.
     const CoordinatorState* state() const { return is_loaded_ ? &state_ : nullptr; }
+    // Returns the offset of the next record.  During an operation, that is the one of its batch.
+    Offset end_offset() const { return end_; }
     // Proposes to delete the segments that the last snapshot has replaced.
     void drop_replaced_segments();
 

@@ -87,6 +87,7 @@ void CoordinatorRuntime::submit(std::uint32_t log, CoordinatorOperation operatio
                                 StatusCallback done) {
     if (log >= led_.size() || !leads(log))
         return done(Error{Errc::kNotLeader, "this broker does not lead the coordinator log"});
+    ++operations_;
     led_[log].log->submit(std::move(operation), std::move(done));
 }
 

@@ -54,11 +54,15 @@ public:
     bool leads(std::uint32_t log) const { return led_.at(log).log != nullptr; }
     // Returns the log's committed state, or null unless this broker leads and has loaded the log.
     const CoordinatorState* state(std::uint32_t log) const;
+    // Calls CoordinatorLog::end_offset().  This broker must have loaded the log.
+    Offset end_offset(std::uint32_t log) const { return led_.at(log).log->end_offset(); }
     // Calls CoordinatorLog::submit().  kNotLeader: this broker does not lead the log.
     void submit(std::uint32_t log, CoordinatorOperation operation, StatusCallback done);
     // Returns the number of a log, or 0 if the partition is no log.
     std::uint32_t number_of(cluster::TopicId partition) const;
     std::size_t led_logs() const;
+    // Returns the number of operations that this broker has submitted since it started.
+    std::uint64_t operations() const { return operations_; }
     // Returns the estimated memory of the states of the logs that this broker leads.
     std::uint64_t state_bytes() const;
     // Examines all entries soon, instead of at the usual slow rate.
@@ -92,6 +96,7 @@ private:
     std::set<std::uint32_t> configuring_;                 // The logs with a recent proposal.
     // By number, the ticks that have found the log without a leader since it last had one.
     std::array<std::uint64_t, cluster::kCoordinatorLogs + 1> leaderless_ticks_ = {};
+    std::uint64_t operations_ = 0;
     bool is_ticking_ = false;
     bool is_hurrying_ = false;
     CancelScope scope_;

@@ -66,6 +66,11 @@ public:
     // --- the committed state ---
 
     const Entries& entries() const { return entries_; }
+    // Returns "" if there is no such key.
+    std::string_view get_committed(std::string_view key) const {
+        const auto found = entries_.find(key);
+        return found == entries_.end() ? std::string_view() : found->second;
+    }
     // Returns the entries from `first_key` on whose keys begin with `prefix`.
     auto committed(std::string prefix, std::string_view first_key = {}) const {
         const auto first = entries_.lower_bound(std::max<std::string_view>(prefix, first_key));

@@ -87,6 +87,7 @@ void ClusterPartition::changed() {
     const bool led = std::exchange(led_, found != nullptr && core_.leads(*found));
     local_start_ = found == nullptr ? Offset() : found->first().base;
     reader_.note_metadata(led != led_);
+    known_transactions_.note_metadata(found);
     if (!core_.is_closed) appender_.note_metadata(found, led, led_);
     publish_offsets();
     watches_.notify(true);

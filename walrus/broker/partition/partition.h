@@ -21,6 +21,7 @@
 #include "walrus/broker/partition/partition_transactions.h"
 #include "walrus/broker/partition/partition_watches.h"
 #include "walrus/broker/partition/shared_offsets.h"
+#include "walrus/broker/partition/known_transactions.h"
 
 namespace walrus::broker {
 
@@ -96,6 +97,8 @@ public:
         transactions_.end_transaction(producer, decided, std::move(done));
     }
 
+    KnownTransactions& known_transactions() { return known_transactions_; }
+
     // Appends a batch that was checked, by whoever sent it.
     void append_checked(cluster::Batch batch, AppendDone done) {
         appender_.append_checked(std::move(batch), std::move(done));
@@ -126,6 +129,7 @@ public:
 
 private:
     friend class AppendForwarder;
+    friend class KnownTransactions;
     friend class PartitionAppender;
     friend class PartitionReader;
     friend class PartitionTransactions;
@@ -156,6 +160,7 @@ private:
     PartitionAppender appender_{core_, *this};
     PartitionReader reader_{core_, *this};
     PartitionTransactions transactions_{core_, *this};
+    KnownTransactions known_transactions_{core_, *this};
     PartitionWatches watches_{core_, *this};
 };
 

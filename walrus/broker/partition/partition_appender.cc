@@ -123,7 +123,9 @@ void PartitionAppender::append_kept(Bytes batch, const KeepBytes& keep, AppendOp
         stored.data = Payload::copy_of(as_text(batch), crc_of(*checked));
     }
     // acks=1 also waits for the ack quorum.
-    take(found, {.batch = std::move(stored), .done = tell, .is_from_client = true});
+    PendingAppend append{.batch = std::move(stored), .done = tell, .is_from_client = true};
+    if (checked->producer.is_transactional()) append.transactional_id = options.transactional_id;
+    take(found, std::move(append));
 }
 
 // Stores the batch straight from the request's buffer, and responds before it returns.
@@ -155,11 +157,11 @@ bool PartitionAppender::append_now(const cluster::Topic& found,
     return true;
 }
 
-void PartitionAppender::append_checked(cluster::Batch batch, AppendDone done) {
+void PartitionAppender::append_checked(cluster::Batch batch, AppendDone done, std::uint64_t serial) {
     const cluster::Topic* const found = partition_.topic();
     if (const Status status = partition_.usable(found); !status)
         return done({.outcome = AppendOutcome::kFailed, .status = status.error()});
-    take(found, {.batch = std::move(batch), .done = std::move(done)});
+    take(found, {.batch = std::move(batch), .done = std::move(done), .serial = serial});
 }
 
 void PartitionAppender::take(const cluster::Topic* found, PendingAppend&& append) {
@@ -170,6 +172,7 @@ void PartitionAppender::take(const cluster::Topic* found, PendingAppend&& append
 }
 
 void PartitionAppender::pass_on(const cluster::Topic* found, PendingAppend&& append) {
+    if (append.rejection) return answer(append, {.outcome = *append.rejection});
     if (transaction_waits_.delays(append)) {
         transaction_waits_.set_aside(std::move(append));
         return;
@@ -257,7 +260,8 @@ void PartitionAppender::complete(PendingAppend&& append, const AppendResult& res
     // Clients recover from an expired transactional id, but not from an invalid state.
     const bool has_expired = result.outcome == AppendOutcome::kNotInTransaction &&
                              append.is_from_client && !core_.is_closed &&
-                             transaction_of(*core_.member, append.batch.producer.id).producer == 0;
+                             transaction_of(*core_.member, append.batch.producer.id).producer == 0 &&
+                             !core_.has_coordinator_logs();
     if (has_expired) return answer(append, {.outcome = AppendOutcome::kInvalidProducerIdMapping});
     const bool is_stored =
         result.outcome == AppendOutcome::kAppended || result.outcome == AppendOutcome::kDuplicate;

@@ -28,8 +28,8 @@ public:
     // Implements Partition::append_kept().
     void append_kept(Bytes batch, const KeepBytes& keep, AppendOptions options,
                      AppendCallback done);
-    // Appends a batch that its sender has validated.
-    void append_checked(cluster::Batch batch, AppendDone done);
+    // Appends a batch that its sender has validated.  A marker may have a `serial`.
+    void append_checked(cluster::Batch batch, AppendDone done, std::uint64_t serial = 0);
 
     // Reports new metadata.  `led` and `leads` say whether this broker was and is the leader.
     void note_metadata(const cluster::Topic* found, bool led, bool leads);

@@ -93,31 +93,52 @@ void PartitionTransactions::end_transaction(cluster::ProducerId producer, cluste
             });
     const std::optional<ProducerStamp> stamp = due_marker(producer);
     if (has_successor()) return done({.status = not_leader(partition_.place().name)});
-    if (!stamp) return done({.outcome = AppendOutcome::kNotInTransaction});
-    std::string marker = records::marker_batch(
-        static_cast<std::int64_t>(producer), static_cast<std::int16_t>(stamp->bare_epoch()),
-        stamp->first_sequence == ProducerStamp::kCommitMarker,
+    if (!stamp || core_.has_coordinator_logs())
+        return done({.outcome = AppendOutcome::kNotInTransaction});
+    append_marker({.producer = producer,
+                   .epoch = stamp->bare_epoch(),
+                   .commits = stamp->first_sequence == ProducerStamp::kCommitMarker},
+                  std::move(done));
+}
+
+void PartitionTransactions::append_marker(const Marker& marker, AppendDone done) {
+    const bool commits =
+        marker.commits || (marker.serial != 0 && mutant_on(Mutant::kAbortWritesCommitMarker));
+    const ProducerStamp stamp{
+        marker.producer, static_cast<std::uint16_t>(marker.epoch | ProducerStamp::kTransactional),
+        commits ? ProducerStamp::kCommitMarker : ProducerStamp::kAbortMarker};
+    std::string batch = records::marker_batch(
+        static_cast<std::int64_t>(marker.producer), static_cast<std::int16_t>(marker.epoch), commits,
         static_cast<std::int64_t>(core_.loop.wall_ms()));
-    partition_.append_checked(
-        {.records = 1, .producer = *stamp, .data = Payload(std::move(marker))}, std::move(done));
+    partition_.appender_.append_checked(
+        {.records = 1, .producer = stamp, .data = Payload(std::move(batch))}, std::move(done),
+        marker.serial);
 }
 
 void PartitionTransactions::abort_orphans() {
     constexpr std::uint64_t kOrphansMs = 5'000;
     if (core_.loop.now_ms() < orphans_due_ms_) return;
     orphans_due_ms_ = core_.loop.now_ms() + kOrphansMs;
+    if (core_.has_coordinator_logs()) return partition_.known_transactions().check_open();
     for (const auto& [producer, first] : std::map(partition_.ledger()->open)) {
         if (transaction_of(*core_.member, producer, partition_.place().topic)
                 .has(partition_.place().topic))
             continue;
-        if (has_successor()) return;
-        log(LogLevel::kWarn,
-            fmt::format("aborting a hanging transaction in partition {}-{}: producer id {} opened "
-                        "it at offset {}, but the coordinator does not know it; its marker was "
-                        "probably lost in a power failure or an unclean seal",
-                        partition_.place().name, partition_.place().index, producer, first.value));
+        if (has_successor() || core_.has_coordinator_logs()) return;
+        log_orphan(producer);
         end_transaction(producer, 0, [](const AppendResult&) {});
     }
+}
+
+void PartitionTransactions::log_orphan(cluster::ProducerId producer) const {
+    const auto first = partition_.ledger()->open.find(producer);
+    if (first == partition_.ledger()->open.end()) return;
+    log(LogLevel::kWarn,
+        fmt::format("aborting a hanging transaction in partition {}-{}: producer id {} opened "
+                    "it at offset {}, but the coordinator does not know it; its marker was "
+                    "probably lost in a power failure or an unclean seal",
+                    partition_.place().name, partition_.place().index, producer,
+                    first->second.value));
 }
 
 // --- reading ---

@@ -1,8 +1,9 @@
 // PartitionTransactions: decides which transactional batches a partition accepts, and writes
 // markers.
 //
-// Batches and markers are checked against the metadata when they get their offsets, so the log has
-// them in the order in which the metadata allowed them.
+// Batches and markers are checked when they get their offsets.  Once the cluster has coordinator
+// logs, KnownTransactions does that.  Until then, they are checked against the metadata, so the log
+// has them in the order in which the metadata allowed them.
 #pragma once
 
 #include <cstdint>
@@ -10,6 +11,7 @@
 #include <vector>
 
 #include "walrus/broker/partition/partition_appender.h"
+#include "walrus/broker/call_codec.h"
 
 namespace walrus::broker {
 
@@ -24,11 +26,15 @@ public:
     AppendOutcome check(const cluster::ProducerStamp& stamp) const;
     // Appends the marker that the metadata asks for, once this broker has applied `decided`.
     void end_transaction(cluster::ProducerId producer, cluster::Index decided, AppendDone done);
+    // Appends a marker that is checked when it gets its offset.
+    void append_marker(const Marker& marker, AppendDone done);
     // Returns the last stable offset for the high watermark `end`.
     Result<Offset> stable_end(Offset end);
     // Aborts open transactions that the coordinator does not know.  The partition must have a
     // ledger.
     void abort_orphans();
+    // Logs that the producer's open transaction is aborted for that reason.
+    void log_orphan(cluster::ProducerId producer) const;
 
 private:
     std::optional<cluster::ProducerStamp> due_marker(cluster::ProducerId producer) const;

@@ -48,14 +48,15 @@ TEST_F(RecompressionTest, ASlowJobDelaysOnlyItsPartitionAndIsNotOvertaken) {
     EXPECT_EQ(world_[world_.leader("t")].room().bytes(), 0U);
 }
 
-TEST_F(RecompressionTest, ABatchWhoseTransactionWasAbortedMeanwhileIsRejected) {
+TEST_F(RecompressionTest, ABatchWhoseTransactionIsAbortedMeanwhileComesBeforeItsMarker) {
     const Transactor who = init("id");
     ASSERT_EQ(add(who, "t"), ErrorCode::kNone);
     send("late", {who.producer, who.epoch, 0, true});
-    coordinator().end(who, false, [](ErrorCode, const Transactor&) {});
+    coordinator("id").end(who, false, [](ErrorCode, const Transactor&) {});
     world_.run_for(500);
     await_results(1);
-    EXPECT_EQ(results[0].outcome, AppendOutcome::kNotInTransaction);
+    EXPECT_EQ(results[0].base_offset, Offset{0});
+    EXPECT_EQ(results[0].outcome, AppendOutcome::kAppended);
     send("next");
     await_results(2);
     EXPECT_EQ(committed("t"), Texts{"next"});

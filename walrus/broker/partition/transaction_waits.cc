@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <optional>
 
 #include "walrus/broker/partition/partition.h"
 #include "walrus/broker/transactions/implicit_adds.h"
@@ -16,9 +17,35 @@ Error transaction_unconfirmed() {
             "respond; nothing was appended, so retry"};
 }
 
+// Returns nothing if the transaction has the batch's partition, or if the batch should be repeated.
+std::optional<AppendOutcome> rejection_by(const TransactionStateAnswer& answer,
+                                          const PendingAppend& append, cluster::TopicId partition) {
+    const auto error = static_cast<ErrorCode>(answer.error_code);
+    if (error == ErrorCode::kInvalidCommitOffsetSize) return AppendOutcome::kNotInTransaction;
+    if (!answer.is_conclusive()) return std::nullopt;
+    // Clients recover from an expired transactional id, but not from an invalid state.
+    if (error == ErrorCode::kInvalidProducerIdMapping)
+        return append.is_from_client ? AppendOutcome::kInvalidProducerIdMapping
+                                     : AppendOutcome::kNotInTransaction;
+    const std::uint16_t epoch = append.batch.producer.bare_epoch();
+    if (epoch < answer.epoch) return AppendOutcome::kProducerFenced;
+    if (error == ErrorCode::kConcurrentTransactions) return std::nullopt;
+    if (epoch == answer.epoch && answer.state == TransactionState::kOngoing &&
+        std::ranges::binary_search(answer.partitions, partition))
+        return std::nullopt;
+    return AppendOutcome::kNotInTransaction;
+}
+
 }  // namespace
 
+// A former leader asks too before it forwards a batch, because only it knows the request's
+// transactional id and version.
 bool TransactionWaits::needs_addition(const PendingAppend& append) const {
+    const cluster::ProducerStamp& stamp = append.batch.producer;
+    if (!stamp.is_transactional() || stamp.is_marker()) return false;
+    if (core_.has_coordinator_logs())
+        return !append.has_asked_coordinator &&
+               !appender_.partition().known_transactions().admits_batch(append);
     return append.batch.restarts_sequence && !append.has_asked_coordinator &&
            appender_.partition().transactions().check(append.batch.producer) ==
                AppendOutcome::kNotInTransaction;
@@ -27,6 +54,7 @@ bool TransactionWaits::needs_addition(const PendingAppend& append) const {
 // If the coordinator rejects the producer, admit() finds the reason in the metadata.  This wait
 // needs no timer, because ImplicitAdds has one for all partitions of a request.
 void TransactionWaits::await_addition(PendingAppend&& append) {
+    if (core_.has_coordinator_logs()) return ask_coordinator(std::move(append));
     const cluster::ProducerStamp stamp = append.batch.producer;
     append.has_asked_coordinator = true;
     const std::uint64_t id = set_aside(std::move(append));
@@ -37,9 +65,47 @@ void TransactionWaits::await_addition(PendingAppend&& append) {
         });
 }
 
+void TransactionWaits::ask_coordinator(PendingAppend&& append) {
+    using enum TransactionStateCall::Action;
+    const cluster::ProducerStamp stamp = append.batch.producer;
+    const TransactionQueries::Query query{append.batch.restarts_sequence ? kAdd : kRead, stamp.id,
+                                          stamp.bare_epoch(), append.transactional_id};
+    const bool is_late = (core_.now_ns() - append.began_ns) / 1'000'000 >= core_.options.patience_ms;
+    const std::uint64_t number = append.number;
+    append.has_asked_coordinator = true;
+    const std::uint64_t id = set_aside(std::move(append));
+    if (is_late) return end_wait(stamp.id, id, transaction_unconfirmed());
+    auto on_answer = [self = appender_.kept(this), stamp, id,
+                      number](const TransactionStateAnswer& answer) {
+        const auto wait = self->waits_.find(stamp.id);
+        if (wait == self->waits_.end() || wait->second.id != id) return;
+        PendingAppend& asking = wait->second.appends.at(number);
+        asking.rejection = rejection_by(answer, asking, self->appender_.partition().place().topic);
+        const bool is_settled = asking.rejection || answer.error_code == 0;
+        self->end_wait(stamp.id, id, is_settled ? Status() : transaction_unconfirmed());
+    };
+    appender_.partition().known_transactions().ask(query, std::move(on_answer));
+}
+
 // The coordinator may have responded to the client before this broker has applied the change.
 bool TransactionWaits::admit(PendingAppend& append) {
-    const AppendOutcome outcome = appender_.partition().transactions().check(append.batch.producer);
+    ClusterPartition& partition = appender_.partition();
+    const AppendOutcome outcome = core_.has_seen_logs
+                                      ? AppendOutcome::kFailed
+                                      : partition.transactions().check(append.batch.producer);
+    if (core_.has_coordinator_logs()) {
+        const bool is_marker = append.batch.producer.is_marker();
+        if (partition.ledger() == nullptr)
+            appender_.hold_back(std::move(append));
+        else if (is_marker ? partition.known_transactions().admit_marker(append)
+                           : partition.known_transactions().admits_batch(append))
+            return true;
+        else if (is_marker)
+            appender_.answer(append, {.outcome = AppendOutcome::kNotInTransaction});
+        else
+            ask_coordinator(std::move(append));
+        return false;
+    }
     if (outcome == AppendOutcome::kAppended) return true;
     if (append.number <= informed_until_ || append.batch.producer.is_marker()) {
         appender_.complete(std::move(append), {.outcome = outcome});
@@ -92,7 +158,7 @@ void TransactionWaits::end_wait(cluster::ProducerId producer, std::uint64_t id,
 
 void TransactionWaits::poll() {
     const auto is_admitted = [&](const PendingAppends::value_type& entry) {
-        return appender_.partition().transactions().check(entry.second.batch.producer) ==
+        return !core_.has_coordinator_logs() && appender_.partition().transactions().check(entry.second.batch.producer) ==
                AppendOutcome::kAppended;
     };
     for (auto at = waits_.begin(); at != waits_.end();) {

@@ -20,7 +20,8 @@ public:
     }
     // Sets the append aside with those of its producer.  Returns the id of their wait.
     std::uint64_t set_aside(PendingAppend&& append);
-    // Returns true if the coordinator has to add this partition to the batch's transaction.
+    // Returns true if the coordinator has to add this partition to the batch's transaction, or to
+    // confirm that transaction.
     bool needs_addition(const PendingAppend& append) const;
     void await_addition(PendingAppend&& append);
     // Returns false if the transactional append was rejected or has to wait.
@@ -39,6 +40,8 @@ private:
         PendingAppends appends = {};
     };
 
+    // Sets the batch aside until its coordinator log has confirmed or rejected it.
+    void ask_coordinator(PendingAppend&& append);
     // Resumes the producer's appends, or fails them with `status`.  Does nothing if the wait is
     // over.
     void end_wait(cluster::ProducerId producer, std::uint64_t id, const Status& status);

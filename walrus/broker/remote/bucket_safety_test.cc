@@ -119,11 +119,11 @@ TEST_F(BucketSafety, AnOfflinePartitionAndItsUnfinishedCommitGivePartialCheckpoi
     const Transactor producer = running.init("producer");
     for (const char* topic : {"single", "partner"}) running.write(producer, topic, "late");
     world.kill(static_cast<cluster::NodeId>(victim));
-    TransactionCoordinator& coordinator = *world[world.controller()].transactions();
+    TransactionCoordinator& coordinator = *world[world.coordinator("producer")].transactions();
     coordinator.end(producer, true, [](ErrorCode, const Transactor&) {});
     const Texts written = running.fill("other", 5);
     for (int i = 0; i < 3; ++i) ASSERT_NE(running.checkpoint(), 0U);
-    ASSERT_EQ(coordinator.committing().size(), 1U);
+    ASSERT_EQ(coordinator.describe("producer").value().state, "PrepareCommit");
     EXPECT_EQ(running.status().incomplete_description,
               "partition single-0 (it is offline), partition partner-0 (a commit waits for an "
               "offline partition)");

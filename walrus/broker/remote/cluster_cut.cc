@@ -74,26 +74,30 @@ void ClusterCut::check_leaders(cluster::TopicId next, std::size_t cost) {
                              : hold_ms);
 }
 
-bool ClusterCut::are_commits_settled(ErrorCode error) {
-    if (error != ErrorCode::kConcurrentTransactions || offline_.empty())
-        return error == ErrorCode::kNone;
-    for (const Transaction* const each : transactions_.committing()) {
-        const auto has_offline_log = [&](const std::string& group) {
-            const cluster::Topic* const log = core_.coordinators->log_of(group);
-            return log != nullptr && offline_.contains(log->id);
-        };
-        if (std::ranges::none_of(each->partitions,
-                                 [&](auto id) { return offline_.contains(id); }) &&
-            !(each->groups && std::ranges::any_of(*each->groups, has_offline_log)))
+bool ClusterCut::are_commits_settled(const CommitActivity& activity) {
+    if (activity.error == ErrorCode::kNotCoordinator || offline_.empty())
+        return activity.error == ErrorCode::kNone;
+    const auto is_offline = [&](const cluster::Topic* log) {
+        return log != nullptr && offline_.contains(log->id);
+    };
+    for (const std::uint32_t log : activity.missing_logs) {
+        if (!is_offline(core_.coordinators->partition(log))) return false;
+        lacks_coordinator_ = true;
+    }
+    for (const Participants& each : activity.committing) {
+        if (std::ranges::none_of(each.partitions, [&](auto id) { return offline_.contains(id); }) &&
+            std::ranges::none_of(each.groups, is_offline,
+                                 std::bind_front(&CoordinatorRuntime::log_of, core_.coordinators)))
             return false;
-        half_committed_.insert(each->partitions.begin(), each->partitions.end());
+        half_committed_.insert_range(each.partitions);
     }
     return true;
 }
 
 void ClusterCut::await_quiet(std::optional<std::uint64_t> hold_ms) {
-    const auto on_stamp = [this](ErrorCode error, std::uint64_t stamp) {
-        const bool is_quiet = are_commits_settled(error);
+    const auto on_stamp = [this](const CommitActivity& activity) {
+        const bool is_quiet = are_commits_settled(activity);
+        const std::uint64_t stamp = activity.stamp;
         if (is_quiet && stamp_ == stamp) return copy_offsets(0);
         stamp_ = is_quiet ? std::optional(stamp) : std::nullopt;
         if (core_.loop.now_ms() >= deadline_ms_)
@@ -102,7 +106,7 @@ void ClusterCut::await_quiet(std::optional<std::uint64_t> hold_ms) {
                              "coordinator is not ready"});
         core_.later(scope_.guard([this] { await_quiet(std::nullopt); }), is_quiet ? 0 : 2);
     };
-    transactions_.hold_commits(hold_ms, scope_.guard(on_stamp));
+    transactions_.hold_commits(hold_ms, scope_.guard(on_stamp), !offline_.empty());
 }
 
 void ClusterCut::copy_offsets(cluster::TopicId next) {
@@ -243,19 +247,25 @@ void ClusterCut::on_cuts(const Result<std::string>& bytes) {
 void ClusterCut::verify() {
     if (!std::exchange(is_holding_, false)) return end(std::move(entries_));
     // The hold ends only afterwards, or the first released commit would void the cut.
-    const auto on_stamp = [this](ErrorCode error, std::uint64_t stamp) {
+    const auto on_stamp = [this](const CommitActivity& activity) {
         is_holding_ = true;
-        if (are_commits_settled(error) && stamp_ == stamp) return end(std::move(entries_));
-        end(Error{Errc::kBusy, "a transaction committed while the end offsets were collected"});
+        if (!are_commits_settled(activity) || stamp_ != activity.stamp)
+            return end(
+                Error{Errc::kBusy, "a transaction committed while the end offsets were collected"});
+        if (lacks_coordinator_)
+            for (auto& [id, entry] : entries_)
+                if (entry.partition.incomplete_reason.empty())
+                    entry.partition.incomplete_reason = "some transactions are offline";
+        end(std::move(entries_));
     };
-    transactions_.hold_commits(std::nullopt, scope_.guard(on_stamp));
+    transactions_.hold_commits(std::nullopt, scope_.guard(on_stamp), !offline_.empty());
 }
 
 void ClusterCut::end(Result<CutEntries> result) {
     scope_.cancel();
     const auto done = std::exchange(done_, {});
     if (std::exchange(is_holding_, false))
-        transactions_.hold_commits(0, [](ErrorCode, std::uint64_t) {});
+        transactions_.hold_commits(0, [](const CommitActivity&) {});
     done(std::move(result));
 }
 

@@ -51,8 +51,8 @@ private:
     // Waits until two successive stamps are equal, so that no commit is in flight.
     void await_quiet(std::optional<std::uint64_t> hold_ms);
     // Returns true if every commit in progress waits for an offline partition, and notes the other
-    // partitions of those transactions.
-    bool are_commits_settled(ErrorCode error);
+    // partitions of those transactions.  An offline coordinator log may have any commit.
+    bool are_commits_settled(const CommitActivity& activity);
     void copy_offsets(cluster::TopicId next);
     // Adds the offsets of the groups in coordinator logs.  An offset that has moved there since
     // copy_offsets() is found in one place or in both, and the log has the later value.
@@ -77,6 +77,7 @@ private:
     std::set<cluster::TopicId> missing_;
     std::set<cluster::TopicId> offline_;
     std::set<cluster::TopicId> half_committed_;
+    bool lacks_coordinator_ = false;
     std::size_t running_calls_ = 0;
     std::shared_ptr<OffsetScan> scan_;
     CancelScope scope_{*this};

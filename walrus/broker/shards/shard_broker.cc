@@ -11,7 +11,9 @@ ShardBroker::ShardBroker(Core& core, TransactionCoordinator* coordinator)
       implicit_adds_(core, coordinator),
       missing_(
           std::make_shared<ClusterPartition>(core, PartitionPlace{.name = "(deleted)"}, nullptr)) {
+    core_.shard_broker = this;
     core_.implicit_adds = &implicit_adds_;
+    core_.transaction_queries = &transaction_queries_;
     compactor_.wait();
 }
 

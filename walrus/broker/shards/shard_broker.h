@@ -49,6 +49,7 @@ private:
 
     Core& core_;
     ImplicitAdds implicit_adds_;
+    TransactionQueries transaction_queries_{core_};
     Compactor compactor_{core_};
     std::unordered_map<cluster::TopicId, Entry> partitions_;
     std::vector<std::shared_ptr<ClusterPartition>> deleted_;  // Callbacks may still need them.

@@ -27,6 +27,10 @@ std::uint64_t ShareGroups::led_coordinator_logs() const {
     return context_.core.coordinators->led_logs();
 }
 
+std::uint64_t ShareGroups::coordinator_operations() const {
+    return context_.core.coordinators->operations();
+}
+
 std::uint64_t ShareGroups::coordinator_state_bytes() const {
     return context_.core.coordinators->state_bytes();
 }

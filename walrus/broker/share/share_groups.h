@@ -36,6 +36,7 @@ public:
 
     const ShareCounters& counters() const { return context_.counters; }
     std::uint64_t led_coordinator_logs() const;
+    std::uint64_t coordinator_operations() const;
     std::uint64_t coordinator_state_bytes() const;
     // Returns the result of the last sweep, by group and topic.  It is a few seconds old.
     const ShareProgressByTopic& progress() const { return progress_; }

@@ -9,6 +9,7 @@
 #include "walrus/records/batch_check.h"
 #include "walrus/records/batch_copy.h"
 #include "walrus/testing/seed.h"
+#include "walrus/broker/coordinator/coordinator_state.h"
 
 namespace walrus::broker {
 
@@ -31,7 +32,16 @@ protected:
             world_.create(world_.controller(), {.name = topic, .configs = std::move(configs)}));
         world_.run_for(50);
     }
-    TransactionCoordinator& coordinator() { return *world_[world_.controller()].transactions(); }
+    // Returns the coordinator of a transactional id.  In the metadata, all ids have the same.
+    TransactionCoordinator& coordinator(const std::string& name = "p") {
+        return *world_[coordinating_broker(name)].transactions();
+    }
+    cluster::NodeId coordinating_broker(const std::string& name = "p") {
+        return world_.broker_options.uses_group_logs &&
+                       world_.max_cluster_version == cluster::kMaxClusterVersion
+                   ? world_.coordinator(name)
+                   : world_.controller();
+    }
     PartitionView& view(const std::string& topic) {
         return *world_[world_.leader(topic)].find(topic, 0);
     }
@@ -58,15 +68,15 @@ protected:
     }
     Transactor init(const std::string& name, std::int64_t timeout_ms = 900'000) {
         Transactor who{name};
-        EXPECT_EQ(ask(who, [&](auto done) { coordinator().init(who, timeout_ms, done); }),
+        EXPECT_EQ(ask(who, [&](auto done) { coordinator(who.name).init(who, timeout_ms, done); }),
                   ErrorCode::kNone);
         return who;
     }
     ErrorCode add(Transactor who, const std::string& topic) {
-        return ask(who, [&](auto done) { coordinator().add(who, {{topic, 0}}, done); });
+        return ask(who, [&](auto done) { coordinator(who.name).add(who, {{topic, 0}}, done); });
     }
     ErrorCode add_group(Transactor who, const std::string& group) {
-        return ask(who, [&](auto done) { coordinator().add_group(who, group, done); });
+        return ask(who, [&](auto done) { coordinator(who.name).add_group(who, group, done); });
     }
     ErrorCode add_offset(Transactor who, const std::string& group, const std::string& topic,
                          std::uint64_t offset) {
@@ -81,7 +91,7 @@ protected:
         });
     }
     ErrorCode end(Transactor who, bool commits) {
-        return ask(who, [&](auto done) { coordinator().end(who, commits, done); });
+        return ask(who, [&](auto done) { coordinator(who.name).end(who, commits, done); });
     }
 
     // "key=value", "key=" for a tombstone, or a value alone.
@@ -138,6 +148,24 @@ protected:
         }
         ADD_FAILURE() << topic << " cannot be read at " << from.value;
         return texts;
+    }
+
+    // Appends these changes to the log of `name` behind its coordinator's back, and replaces that.
+    void overwrite_log(const std::string& name, std::map<std::string, std::string> changes) {
+        const cluster::NodeId at = world_.coordinator(name);
+        world_.run_for(500);
+        const std::uint32_t number = cluster::coordinator_log_number(name);
+        const cluster::TopicId log =
+            world_.member(at).state().find_topic(cluster::coordinator_log_name(number))->id;
+        member::PartitionHost& host = world_.host(at, log);
+        const CoordinatorBatch batch{host.committed_end(log).value(), {}, std::move(changes)};
+        bool is_stored = false;
+        host.append(log, {.records = 1, .data = Payload(encode(batch, {}).at(0))},
+                    [&](const cluster::AppendDone&) { is_stored = true; });
+        ASSERT_TRUE(world_.run_until([&] { return is_stored; }));
+        // The coordinator's next round fails, and it loads the log again.
+        world_[at].transactions()->end({name}, false, [](ErrorCode, const Transactor&) {});
+        world_.run_for(500);
     }
 
     void restart(cluster::NodeId node) {

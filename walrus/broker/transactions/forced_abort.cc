@@ -1,8 +1,7 @@
 #include "walrus/broker/transactions/forced_abort.h"
 
-#include <fmt/format.h>
-
 #include <utility>
+#include <algorithm>
 
 #include "walrus/base/log.h"
 #include "walrus/broker/call_codec.h"
@@ -10,6 +9,8 @@
 #include "walrus/broker/outcomes.h"
 #include "walrus/broker/shards/shard_client.h"
 #include "walrus/broker/transactions/transaction.h"
+#include "walrus/broker/transactions/transaction_request.h"
+#include "walrus/cluster/metadata/group_logs.h"
 
 namespace walrus::broker {
 namespace {
@@ -38,15 +39,14 @@ void decide_abort(Core& core, const ForcedAbort& abort, StoredTransaction stored
     const std::string& name = stored.name;
     stored.transaction.fence();
     cluster::SetNotes command{
-        {{transaction_note(name), encode(stored.transaction), stored.version}}};
+        {{transaction_note(name), encode(stored.transaction), stored.version},
+         {cluster::kGroupLogsNote, "", 0}}};  // The ids do not change there after the handover.
     auto on_result = [&core, abort, name, done](const Result<cluster::CommandResult>& result) {
         if (!result || (!result->applied() && result->outcome != cluster::Outcome::kStaleVersion))
             return done(ErrorCode::kNotLeaderOrFollower);
         if (result->applied())
             log(LogLevel::kInfo,
-                fmt::format("aborting the transaction of transactional id '{}' (producer id {}) at "
-                            "the request of an admin client",
-                            name, abort.producer));
+                describe_forced_abort(name, static_cast<cluster::ProducerId>(abort.producer)));
         abort_in_shard(core, abort, done);
     };
     core.member->propose(std::move(command), std::move(on_result));
@@ -65,6 +65,9 @@ void abort_if_open(Core& core, const ForcedAbort& abort, const AbortDone& done) 
     if (!table->transactions().open.contains(producer)) return done(ErrorCode::kNone);
 
     StoredTransaction stored = stored_transaction(core, producer);
+    if (core.has_coordinator_logs())
+        return core.shard_broker->partition(topic->id).known_transactions().abort(
+            producer, static_cast<std::uint16_t>(std::max<std::int16_t>(abort.epoch, 0)), done);
     const Transaction& transaction = stored.transaction;
     if (transaction.has(topic->id) && transaction.state == TransactionState::kCommitting)
         return done(ErrorCode::kInvalidTxnState);

@@ -6,11 +6,12 @@
 namespace walrus::broker {
 namespace {
 
-class ImplicitAddsTest : public TransactionalWorld {
+// The parameter is true if the transactions are still in the metadata.
+class ImplicitAddsTest : public ::testing::WithParamInterface<bool>, public TransactionalWorld {
 protected:
     using Pending = std::optional<AppendOutcome>;
 
-    ImplicitAddsTest() { make("t"); }
+    ImplicitAddsTest() : TransactionalWorld(with_groups_in_metadata(GetParam())) { make("t"); }
 
     // Sends one record, without waiting for the outcome.
     const Pending& send(const Transactor& who, std::int32_t sequence, const std::string& value,
@@ -41,7 +42,7 @@ private:
     std::deque<Pending> outcomes_;
 };
 
-TEST_F(ImplicitAddsTest, OnlyTheSameProducerWaitsForTheCoordinator) {
+TEST_P(ImplicitAddsTest, OnlyTheSameProducerWaitsForTheCoordinator) {
     const Transactor who = init("p");
     send(who, 0, "first");
     const Pending& second = send(who, 1, "second");
@@ -51,7 +52,7 @@ TEST_F(ImplicitAddsTest, OnlyTheSameProducerWaitsForTheCoordinator) {
     EXPECT_EQ(committed("t"), (Texts{"plain", "first", "second"}));
 }
 
-TEST_F(ImplicitAddsTest, TheCallsOfSeveralLeadersShareACommand) {
+TEST_P(ImplicitAddsTest, TheCallsOfSeveralLeadersShareACommandOrNeedNone) {
     const Texts topics = {"1", "2", "3"};
     for (const std::string& topic : topics)
         ASSERT_TRUE(world_.create(
@@ -62,12 +63,12 @@ TEST_F(ImplicitAddsTest, TheCallsOfSeveralLeadersShareACommand) {
     const cluster::Index before = state.applied_index();
     const auto sent = {&send(who, 0, "x", "1"), &send(who, 0, "x", "2"), &send(who, 0, "x", "3")};
     for (const Pending* pending : sent) EXPECT_EQ(outcome_of(*pending), AppendOutcome::kAppended);
-    EXPECT_EQ(state.applied_index() - before, 2U);
+    EXPECT_EQ(state.applied_index() - before, GetParam() ? 2U : 0U);
     ASSERT_EQ(end(who, true), ErrorCode::kNone);
     for (const std::string& topic : topics) EXPECT_EQ(committed(topic), Texts{"x"});
 }
 
-TEST_F(ImplicitAddsTest, ManyBatchesShareATimerAndResumeInSeveralTurns) {
+TEST_P(ImplicitAddsTest, ManyBatchesShareATimerAndResumeInSeveralTurns) {
     Texts topics(150);
     for (std::size_t i = 0; i < topics.size(); ++i) {
         topics[i] = std::to_string(i);
@@ -86,7 +87,7 @@ TEST_F(ImplicitAddsTest, ManyBatchesShareATimerAndResumeInSeveralTurns) {
     for (const Pending* pending : sent) ASSERT_EQ(outcome_of(*pending), AppendOutcome::kAppended);
 }
 
-TEST_F(ImplicitAddsTest, AStuckTransactionFailsNoOtherProducer) {
+TEST_P(ImplicitAddsTest, AStuckTransactionFailsNoOtherProducer) {
     const cluster::NodeId doomed = world_.controller() % 3 + 1;
     ASSERT_TRUE(world_.create(1, {.name = "offline",
                                   .replication_factor = 1,
@@ -106,7 +107,7 @@ TEST_F(ImplicitAddsTest, AStuckTransactionFailsNoOtherProducer) {
 }
 
 // The first batch needs the controller, although the second one could be appended.
-TEST_F(ImplicitAddsTest, BatchesOfTwoEpochsTimeOutWithoutAController) {
+TEST_P(ImplicitAddsTest, BatchesOfTwoEpochsTimeOutWithoutAController) {
     // With more replicas, the batches would fail for lack of an ack quorum.
     ASSERT_TRUE(world_.create(1, {.name = "single", .replication_factor = 1}));
     world_.run_for(200);
@@ -125,19 +126,21 @@ TEST_F(ImplicitAddsTest, BatchesOfTwoEpochsTimeOutWithoutAController) {
     EXPECT_LT(world_.loop().now_ms() - begin_ms, 2 * world_.broker_options.patience_ms);
 }
 
-TEST_F(ImplicitAddsTest, AProducerWithoutATransactionalIdMustInitializeAgain) {
+TEST_P(ImplicitAddsTest, AProducerWithoutATransactionalIdMustInitializeAgain) {
     Transactor who = init("p");
-    ++who.producer;
+    who.producer += cluster::kCoordinatorLogs;
     EXPECT_EQ(outcome_of(send(who, 0, "x")), AppendOutcome::kInvalidProducerIdMapping);
 }
 
-TEST_F(ImplicitAddsTest, ATransactionStartsAtSequenceZero) {
+TEST_P(ImplicitAddsTest, ATransactionStartsAtSequenceZero) {
     const Transactor who = init("p");
     for (const std::int32_t sequence : {1, 2})
         EXPECT_EQ(outcome_of(send(who, sequence, "early")), AppendOutcome::kOutOfOrderSequence);
     for (const std::int32_t sequence : {0, 1})
         EXPECT_EQ(outcome_of(send(who, sequence, "in order")), AppendOutcome::kAppended);
 }
+
+INSTANTIATE_TEST_SUITE_P(Stores, ImplicitAddsTest, ::testing::Bool());
 
 }  // namespace
 }  // namespace walrus::broker

@@ -15,12 +15,16 @@ namespace walrus::broker {
 // state since the last report.  It stops silently when `alive` expires.
 void send_markers(Core& core, const MarkersCall& markers, std::weak_ptr<const void> alive,
                   std::function<void(std::size_t)> on_written);
+void send_markers(Core& core, const DecidedMarkersCall& markers, std::weak_ptr<const void> alive,
+                  std::function<void(std::size_t)> on_written);
 
-// These two are the leader's part.  `partition` is null if this broker does not know it.
+// These are the leader's part.  `partition` is null if this broker does not know it.
 void write_marker(ClusterPartitionView* partition, const MarkCall& call, AppendDone done);
 // Responds before the coordinator's timeout, so that a stuck partition repeats no marker of
 // another.
 void write_markers(MainCore& core, const MarkersCall& call,
+                   std::function<void(std::string)> respond);
+void write_markers(MainCore& core, const DecidedMarkersCall& call,
                    std::function<void(std::string)> respond);
 
 }  // namespace walrus::broker

@@ -5,10 +5,6 @@
 namespace walrus::broker {
 namespace {
 
-std::string open_transaction_note(std::string_view name) {
-    return std::string(kOpenTransactionNotes).append(name);
-}
-
 bool has_index_entry(const cluster::ClusterState& state, std::string_view name) {
     return state.note(open_transaction_note(name)).version != 0;
 }

@@ -1,4 +1,4 @@
-// How the coordinator finds and checks unfinished transactions without reading all ids.
+// How the controller finds and checks unfinished transactions without reading all ids.
 #include "walrus/broker/notes.h"
 #include "walrus/broker/testing/test_transactions.h"
 #include "walrus/cluster/metadata/note_budget.h"
@@ -11,7 +11,7 @@ protected:
     // More than two slices of the coordinator.
     static constexpr std::uint64_t kMany = 600;
 
-    OpenTransactionsTest() { make("a"); }
+    OpenTransactionsTest() : TransactionalWorld(with_groups_in_metadata()) { make("a"); }
 
     const cluster::ClusterState& state() { return world_.member(world_.controller()).state(); }
     Texts indexed() { return OpenTransactionIndex::names_after(state(), "", 2 * kMany); }
@@ -35,7 +35,7 @@ TEST_F(OpenTransactionsTest, TheIndexNamesExactlyTheUnfinishedTransactions) {
     write(done, "a", "2");
     EXPECT_EQ(indexed(), (Texts{"done", "open"}));
     ASSERT_EQ(end(done, true), ErrorCode::kNone);
-    EXPECT_EQ(coordinator().unfinished_names_after("", 10), Texts{"open"});
+    EXPECT_EQ(coordinator().names_after("", 10, true), Texts{"open"});
     init("open");  // This aborts the transaction.
     EXPECT_EQ(indexed(), Texts{});
     EXPECT_EQ(coordinator().stats().open_transactions, 0U);

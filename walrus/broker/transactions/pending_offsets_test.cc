@@ -53,7 +53,7 @@ TEST_P(PendingOffsetsTest, ALaterCommitWinsOnlyInItsOwnPartitionAndSurvivesAFail
 TEST_P(PendingOffsetsTest, ACommitThatReachesALoadingCoordinatorWins) {
     const Transactor who = pending("p", 5);
     coordinator().reset();
-    ASSERT_TRUE(coordinator().is_loading());
+    ASSERT_EQ(coordinator().is_loading(), GetParam());
     ASSERT_TRUE(commit(9));
     ASSERT_EQ(end(who, true), ErrorCode::kNone);
     EXPECT_EQ(offset_in("a"), 9U);

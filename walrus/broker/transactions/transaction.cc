@@ -57,6 +57,19 @@ bool Transaction::has(cluster::TopicId partition) const {
     return std::ranges::binary_search(partitions, partition);
 }
 
+Participants Transaction::participants() const {
+    Participants all{partitions, groups.value_or(std::vector<std::string>())};
+    std::vector<std::string> with_offsets;
+    for (const cluster::CursorCommit& offset : offsets) with_offsets.push_back(offset.consumer);
+    add_sorted(all.groups, with_offsets);
+    std::erase(all.groups, "");  // A client may add it, but it can have no offsets.
+    return all;
+}
+
+std::uint64_t Transaction::time_left_ms(std::uint64_t wall_ms) const {
+    return timeout_ms - std::min(wall_ms - std::min(wall_ms, began_ms), timeout_ms);
+}
+
 ErrorCode Transaction::check(const Transactor& who) const {
     if (producer == 0 || !std::cmp_equal(who.producer, producer))
         return ErrorCode::kInvalidProducerIdMapping;
@@ -188,6 +201,7 @@ std::vector<cluster::CursorCommit> Transaction::finish(std::uint64_t wall_ms) {
     began_ms = wall_ms;
     partitions.clear();
     groups.reset();
+    serial = 0;
     if (!commits && !mutant_on(Mutant::kAbortCommitsOffsets)) offsets.clear();
     return std::exchange(offsets, {});
 }

@@ -4,6 +4,8 @@
 //                          -end, init, time-> kAborting   ->   kAborted
 #pragma once
 
+#include <set>
+
 #include "walrus/broker/transactions/transaction_types.h"
 #include "walrus/cluster/metadata/cluster_state.h"
 #include "walrus/cluster/metadata/command.h"
@@ -31,6 +33,18 @@ std::string_view transaction_state_name(TransactionState state);
 struct Participants {
     std::vector<cluster::TopicId> partitions = {};
     std::vector<std::string> groups = {};
+
+    bool operator==(const Participants&) const = default;
+};
+
+// What the transaction coordinators report to a backup or a cut.
+struct CommitActivity {
+    // kConcurrentTransactions: a commit is in progress.  kCoordinatorNotAvailable: see
+    // `missing_logs`.  kNotCoordinator: the broker that was asked is not the controller.
+    ErrorCode error = ErrorCode::kNone;
+    std::uint64_t stamp = 0;  // No transaction has committed between two results with equal stamps.
+    std::vector<Participants> committing = {};  // The commits in progress, if they were requested.
+    std::set<std::uint32_t> missing_logs = {};  // The other fields leave these logs out.
 };
 
 struct Transaction {
@@ -54,12 +68,19 @@ struct Transaction {
     // The consumer groups that were added, ascending.  Not set for a transaction that began before
     // cluster version 2, which accepts offsets of any group.
     std::optional<std::vector<std::string>> groups = {};
+    // It tells an unfinished transaction from all others of its producer.  Only a coordinator log
+    // stores it, and encode() leaves it out.
+    std::uint64_t serial = 0;
 
     bool is_decided() const {
         return state == TransactionState::kCommitting || state == TransactionState::kAborting;
     }
     bool is_unfinished() const { return state == TransactionState::kOngoing || is_decided(); }
     bool has(cluster::TopicId partition) const;
+    // Returns the partitions and the groups that need a marker.
+    Participants participants() const;
+    // Returns the time until the unfinished transaction times out.
+    std::uint64_t time_left_ms(std::uint64_t wall_ms) const;
     // Returns true if the partition may append a transactional batch with this producer epoch.
     bool accepts_batch(cluster::TopicId partition, std::uint16_t batch_epoch) const {
         return state == TransactionState::kOngoing && batch_epoch == epoch && has(partition);

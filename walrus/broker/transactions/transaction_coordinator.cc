@@ -9,25 +9,17 @@
 #include "walrus/base/log.h"
 #include "walrus/broker/call_codec.h"
 #include "walrus/broker/core.h"
-#include "walrus/broker/groups/logs/group_calls.h"
 #include "walrus/broker/mutants.h"
 #include "walrus/broker/notes.h"
 #include "walrus/broker/outcomes.h"
-#include "walrus/broker/transactions/forced_abort.h"
 #include "walrus/broker/transactions/markers.h"
-#include "walrus/cluster/metadata/group_logs.h"
 #include "walrus/cluster/metadata/note_budget.h"
-#include "walrus/cluster/metadata/segment_list.h"
+#include "walrus/broker/transactions/logs/logged_transactions.h"
 
 namespace walrus::broker {
 namespace {
 
 constexpr std::uint64_t kCoordinatorRetryMs = 20;
-constexpr std::uint64_t kCoordinatorTickMs = 250;
-// A request waits at most this long for the markers of a decided transaction.
-constexpr std::uint64_t kMarkersMs = 1'000;
-// Unfinished transactions that are loaded, checked or polled in one event-loop iteration.
-constexpr std::size_t kSliceTransactions = 256;
 
 using Applied = Result<cluster::CommandResult>;
 
@@ -52,68 +44,10 @@ void log_full_budget(const cluster::ClusterState& state, const std::string& name
 
 TransactionCoordinator::TransactionCoordinator(MainCore& core)
     : core_(core),
-      ids_(core.options.transactional_id_expiration_ms, core.options.max_transactional_ids,
-           core.options.transactional_id_bytes) {}
+      ids_({core.options.transactional_id_expiration_ms, core.options.max_transactional_ids,
+            core.options.transactional_id_bytes}) {}
 
 // --- requests ---
-
-void TransactionCoordinator::hold_commits(std::optional<std::uint64_t> hold_ms, Stamped done) {
-    if (!is_coordinator()) return done(ErrorCode::kNotCoordinator, 0);
-    if (hold_ms) {
-        // A hold is never extended, and a commit that waited for one does not wait for the next.
-        const std::uint64_t now_ms = core_.loop.now_ms();
-        if (*hold_ms == 0) held_until_ms_ = 0;
-        release_commits();
-        if (held_until_ms_ <= now_ms) held_until_ms_ = now_ms + *hold_ms;
-    }
-    core_.member->read_barrier(
-        [this, alive = scope_.token(), done = std::move(done)](const Status& status) {
-            if (!status || alive.expired() || !is_coordinator() || stage_ == Stage::kLoading)
-                return done(ErrorCode::kNotCoordinator, 0);
-            done(committing_ > 0 ? ErrorCode::kConcurrentTransactions : ErrorCode::kNone,
-                 std::max(epoch_, last_commit_));
-        });
-}
-
-void TransactionCoordinator::hold_commits_briefly(std::uint64_t hold_ms) {
-    // A commit that waited for one hold does not wait for the next.
-    briefly_held_until_ms_ = 0;
-    release_commits();
-    briefly_held_until_ms_ = core_.loop.now_ms() + hold_ms;
-}
-
-std::vector<const Transaction*> TransactionCoordinator::committing() const {
-    std::vector<const Transaction*> found;
-    for (const auto& [name, active] : active_)
-        if (active.stored.state == TransactionState::kCommitting) found.push_back(&active.stored);
-    return found;
-}
-
-void TransactionCoordinator::partition_changed(const cluster::Topic& partition) {
-    const cluster::RemoteLog* const log =
-        is_coordinator() ? core_.state().data().remote_log(partition.id) : nullptr;
-    if (log == nullptr) return;
-    for (const records::AbortedRange& range : log->aborted) {
-        const cluster::Segment* const segment =
-            cluster::segment_containing(partition, range.marker);
-        if (segment == nullptr || segment->lost_records == 0) continue;
-        const std::string name(name_of(static_cast<std::int64_t>(range.producer)));
-        const auto found = active_.find(name);
-        // A transaction that has changed since the seal is a later one.
-        if (found == active_.end() || found->second.version > segment->version) continue;
-        const auto rule = [id = partition.id](Transaction& transaction, cluster::ProducerId) {
-            if (transaction.state == TransactionState::kOngoing && transaction.has(id))
-                transaction.time_out();
-            return ErrorCode::kNone;
-        };
-        if (found->second.stored.state == TransactionState::kOngoing) submit(name, {.rule = rule});
-    }
-}
-
-void TransactionCoordinator::abort_in_partition(const Transactor& who, const TopicPartition& place,
-                                                std::function<void(ErrorCode)> done) {
-    force_abort(core_, {place, who.producer, who.epoch}, std::move(done));
-}
 
 // This does not queue behind the transactions' own steps, which may wait for an offline partition.
 // Both sides name the version that they replace, and the side that loses the race starts over.
@@ -144,6 +78,7 @@ void TransactionCoordinator::supersede_offsets(std::set<PendingOffsets::Key> key
 void TransactionCoordinator::submit(const std::string& name, Request request) {
     if (name.empty() || name.size() > cluster::kMaxNameBytes)
         return request.done(ErrorCode::kInvalidRequest, {});
+    if (core_.has_group_logs) return core_.logged_transactions->submit(name, std::move(request));
     if (!is_coordinator()) return request.done(ErrorCode::kNotCoordinator, {});
     request.arrived_ms = core_.loop.now_ms();
     Active& active = activate(name);
@@ -158,7 +93,7 @@ void TransactionCoordinator::submit(const std::string& name, Request request) {
 // --- the coordinator epoch ---
 
 bool TransactionCoordinator::is_coordinator() const {
-    return !core_.is_closed && core_.member->controller() == core_.self();
+    return !core_.is_closed && !core_.has_group_logs && core_.member->controller() == core_.self();
 }
 
 void TransactionCoordinator::reset() {
@@ -266,12 +201,8 @@ void TransactionCoordinator::refresh(const std::string& name, Active& active) {
 
 void TransactionCoordinator::set_stored(const std::string& name, Active& active,
                                         Transaction stored) {
-    if (!active.stored.is_unfinished()) {
-        const std::uint64_t wall_ms = core_.loop.wall_ms();
-        const std::uint64_t age_ms = wall_ms - std::min(wall_ms, stored.began_ms);
-        active.deadline_ms =
-            core_.loop.now_ms() + stored.timeout_ms - std::min(age_ms, stored.timeout_ms);
-    }
+    if (!active.stored.is_unfinished())
+        active.deadline_ms = core_.loop.now_ms() + stored.time_left_ms(core_.loop.wall_ms());
     if (active.stored.is_unfinished()) --counters_.open_transactions;
     if (active.stored.state == TransactionState::kCommitting) --committing_;
     active.stored = std::move(stored);
@@ -294,7 +225,7 @@ void TransactionCoordinator::index_offsets(const std::string& name, const Transa
 // --- the steps of one id ---
 
 void TransactionCoordinator::release_commits() {
-    if (core_.loop.now_ms() < std::max(held_until_ms_, briefly_held_until_ms_)) return;
+    if (hold_.is_on(core_.loop.now_ms())) return;
     for (const std::string& name : std::exchange(held_, {})) advance(name);
 }
 
@@ -314,7 +245,7 @@ void TransactionCoordinator::advance(const std::string& name) {
     }
     const Request& request = active.requests.front();
     if (request.is_accepted) return respond(name, ErrorCode::kNone);
-    if (request.commits && core_.loop.now_ms() < std::max(held_until_ms_, briefly_held_until_ms_)) {
+    if (request.commits && hold_.is_on(core_.loop.now_ms())) {
         held_.insert(name);
         return;
     }
@@ -334,12 +265,7 @@ void TransactionCoordinator::allocate_producer(const std::string& name) {
     if (is_removing_) return space_waiters_.push_back(name);
     ++counters_.rejections;
     if (log_limiter_.is_due("no space", core_.loop.now_ms()))
-        log(LogLevel::kWarn,
-            fmt::format("cannot create transactional id '{}': there are {} ids "
-                        "(max_transactional_ids is {}) that use {} of {} bytes, and all of them "
-                        "have open transactions; the client retries until one ends",
-                        name, ids_.count(), core_.options.max_transactional_ids, ids_.bytes(),
-                        ids_.max_bytes(core_.state())));
+        log(LogLevel::kWarn, ids_.limits().describe_rejection(core_.state(), ids_.usage(), name));
     core_.loop.post(scope_.guard([this, name] {
         active_.at(name).is_busy = false;
         respond(name, ErrorCode::kCoordinatorNotAvailable);
@@ -371,9 +297,8 @@ void TransactionCoordinator::respond(const std::string& name, ErrorCode error) {
     const Request request = std::move(active.requests.front());
     active.requests.pop_front();
     if (!request.offsets.empty()) index_offsets(name, active.stored);
-    const Transactor who{name, static_cast<std::int64_t>(active.stored.producer),
-                         static_cast<std::int16_t>(active.stored.epoch)};
-    request.done(error, error == ErrorCode::kNone ? who : Transactor());
+    request.done(error,
+                 error == ErrorCode::kNone ? transactor_of(name, active.stored) : Transactor());
     advance(name);
 }
 
@@ -428,26 +353,11 @@ void TransactionCoordinator::store(const std::string& name, Transaction next,
 
 void TransactionCoordinator::start_markers(const std::string& name, Active& active) {
     const Transaction& decided = active.stored;
-    std::set<std::string> groups;
-    if (cluster::has_group_logs(core_.state().data())) {
-        if (decided.groups) groups.insert_range(*decided.groups);
-        for (const cluster::CursorCommit& offset : decided.offsets) groups.insert(offset.consumer);
-        groups.erase("");  // A client may add it, but it can have no offsets.
-    }
     active.is_busy = true;
-    active.markers_left = decided.partitions.size() + groups.size() + 1;
-    GroupMarkerCall marker{
-        .producer = decided.producer,
-        .began = groups.empty() ? 0 : OpenTransactionIndex::began(core_.state(), decided.producer),
-        .commits = decided.state == TransactionState::kCommitting ||
-                   mutant_on(Mutant::kAbortCommitsOffsets)};
+    active.markers_left = decided.partitions.size() + 1;
     const std::weak_ptr<const void> alive = scope_.token();
-    send_markers(core_, {decided.partitions, decided.producer, active.version}, alive,
+    send_markers(core_, MarkersCall{decided.partitions, decided.producer, active.version}, alive,
                  [this, name](std::size_t count) { on_markers(name, count); });
-    for (const std::string& group : groups) {
-        marker.group = group;
-        send_group_marker(core_, marker, alive, [this, name] { on_markers(name, 1); });
-    }
     if (!alive.expired()) on_markers(name, 1);
 }
 
@@ -466,8 +376,6 @@ void TransactionCoordinator::finish(const std::string& name) {
     }
     Transaction next = active.stored;
     std::vector<cluster::CursorCommit> offsets = next.finish(core_.loop.wall_ms());
-    // The groups' logs have applied them with the markers.
-    if (cluster::has_group_logs(core_.state().data())) offsets.clear();
     PendingOffsets::Rewrites older = pending_.discard_older(core_.state(), offsets);
     // The decision is durable, so older offsets can be removed first, in commands of their own.
     if (!older.notes.empty()) {
@@ -539,15 +447,9 @@ void TransactionCoordinator::check_timeouts(const std::string& name) {
     }
     if (now_ms < active.deadline_ms || mutant_on(Mutant::kTimeoutNeverAborts)) return;
     const auto rule = [this, name](Transaction& transaction, cluster::ProducerId) {
-        if (transaction.state != TransactionState::kOngoing ||
-            core_.loop.now_ms() < active_.at(name).deadline_ms)
-            return ErrorCode::kNone;
-        if (log_limiter_.is_due("timeout of " + name, core_.loop.now_ms()))
-            log(LogLevel::kInfo,
-                fmt::format("aborting the transaction of transactional id '{}' (producer id {}): "
-                            "it has been open for longer than its transaction.timeout.ms of {}",
-                            name, transaction.producer, transaction.timeout_ms));
-        transaction.time_out();
+        if (transaction.state == TransactionState::kOngoing &&
+            core_.loop.now_ms() >= active_.at(name).deadline_ms)
+            abort_for_timeout(name, transaction, log_limiter_, core_.loop.now_ms());
         return ErrorCode::kNone;
     };
     submit(name, {.rule = rule});

@@ -1,9 +1,12 @@
 // TransactionCoordinator: commits records in several partitions and offsets of consumer groups
 // atomically.  The protocol and its invariants are in walrus/spec/transactions.md.
 //
-// The controller is the coordinator.  It decides each request with a command of the metadata log
-// (cluster::Settle) that names its coordinator epoch, so a replaced coordinator decides nothing.
-// When the outcome of a command is unknown, it begins a new epoch, which fences that command.
+// This class turns requests into rules, and LoggedTransactions runs them in the coordinator logs.
+//
+// Until the cluster has those logs, the controller is the coordinator, with the private part of
+// this class.  It decides each request with a command of the metadata log (cluster::Settle) that
+// names its coordinator epoch, so a replaced coordinator decides nothing.  When the outcome of a
+// command is unknown, it begins a new epoch, which fences that command.
 #pragma once
 
 #include <list>
@@ -18,25 +21,29 @@
 #include "walrus/broker/transactions/transaction.h"
 #include "walrus/broker/transactions/transactional_ids.h"
 #include "walrus/net/seldom.h"
+#include "walrus/broker/transactions/commit_hold.h"
+#include "walrus/broker/transactions/transaction_request.h"
 
 namespace walrus::broker {
 
+struct LoggedTransaction;
 struct MainCore;
 
 // Used on the event loop.  `core` must outlive it.  The requests of one transactional id take
 // effect in order, and are durable when their callback reports success.
 class TransactionCoordinator {
 public:
-    // Receives the producer id and epoch that the transactional id has after the request.
-    using Done = std::function<void(ErrorCode, const Transactor&)>;
+    using Done = TransactorCallback;
     using Places = std::set<std::pair<std::string, std::int32_t>>;  // Topics and partitions.
     using Stamped = std::function<void(ErrorCode, std::uint64_t stamp)>;
 
     explicit TransactionCoordinator(MainCore& core);
 
-    // Starts over after this broker became the controller, ceased to be it, or was closed.  Waiting
-    // requests fail with a retriable error.
+    // Starts over after this broker became the controller, ceased to be it, or was closed, and
+    // after the handover to the logs.  Requests that wait for the metadata get a retriable error.
     void reset();
+    // Returns kNone if this broker coordinates the id, and otherwise the error for a client.
+    ErrorCode ownership(const std::string& name) const;
 
     // --- producers ---
 
@@ -51,7 +58,7 @@ public:
     void add_offsets(const Transactor& who, const std::string& group,
                      const std::vector<OffsetCommit>& offsets, Done done, bool adds_group = false);
     // Takes the place of add_offsets() once the groups are in coordinator logs, which hold the
-    // offsets.  `done` receives OpenTransactionIndex::began() of the transaction.
+    // offsets.  `done` receives the transaction's serial.
     void join_group(const Transactor& who, const std::string& group, bool adds_group, Stamped done);
     // Commits or aborts the open transaction.
     void end(const Transactor& who, bool commits, Done done);
@@ -61,6 +68,7 @@ public:
     // Like end(), but `done` receives a new producer epoch for the next transaction.
     void end_epoch(const Transactor& who, bool commits, Done done);
     // Like add(), for a broker that has received a producer's first batches for these partitions.
+    // Coordinator logs get a TransactionStateCall instead.
     void add_for_producer(cluster::ProducerId producer, std::uint16_t epoch,
                           std::vector<cluster::TopicId> partitions, Done done);
 
@@ -82,31 +90,29 @@ public:
 
     // --- administration ---
 
-    // Delays commits for `hold_ms` from now, so that a backup sees only whole transactions.  0 ends
-    // the delay, and no value leaves it unchanged.  No transaction has committed between two
-    // results with the same stamp.  kConcurrentTransactions: a commit is in progress.
-    void hold_commits(std::optional<std::uint64_t> hold_ms, Stamped done);
+    // On the controller, delays all commits of the cluster for `hold_ms` from now, so that a backup
+    // sees only whole transactions.  0 ends the delay, and no value leaves it unchanged.
+    void hold_commits(std::optional<std::uint64_t> hold_ms,
+                      std::function<void(const CommitActivity&)> done, bool lists_commits = false);
     // Delays commits for `hold_ms` from now, independently of hold_commits(), so that the frequent
     // cuts of a standby never end the hold of a backup.  0 ends the delay.
     void hold_commits_briefly(std::uint64_t hold_ms);
-    // Returns the transactions whose commit is in progress.  The pointers last until the next call.
-    std::vector<const Transaction*> committing() const;
     TransactionStats stats() const;
     // Aborts the open transactions whose records an unclean seal has aborted in this partition, so
     // that their producers cannot commit.
     void partition_changed(const cluster::Topic& partition);
 
-    // The remaining methods work on every broker, from the metadata that it has applied.
-
     // Aborts the producer's open transaction in a partition that this broker leads; see
     // force_abort().  The name in `who` is ignored.
     void abort_in_partition(const Transactor& who, const TopicPartition& place,
                             std::function<void(ErrorCode)> done);
-    // Returns up to `limit` transactional ids that follow `after` in ascending order.
-    std::vector<std::string> names_after(std::string_view after, std::size_t limit) const;
-    // Like names_after(), but may skip the ids that have no unfinished transaction.
-    std::vector<std::string> unfinished_names_after(std::string_view after,
-                                                    std::size_t limit) const;
+    // Returns up to `limit` ids of this broker that follow `after` in a fixed order.  With
+    // `only_unfinished`, it may skip the ids that have no unfinished transaction.
+    std::vector<std::string> names_after(std::string_view after, std::size_t limit,
+                                         bool only_unfinished = false) const;
+    // Returns false while names_after() lacks ids that this broker is still loading.
+    bool knows_all_ids() const;
+    // These two find only the ids that this broker coordinates.
     std::optional<TransactionDescription> describe(const std::string& name) const;
     // Returns the transactional id of a producer id, or "" if there is none.
     std::string_view name_of(std::int64_t producer) const;
@@ -116,17 +122,7 @@ private:
     enum class Stage : std::uint8_t { kLoading, kUnused, kRunning };
     enum class StoreResult : std::uint8_t { kStored, kConflict, kNoSpace, kTooLarge };
 
-    struct Request {
-        // Changes the state and returns the response.  It runs again after a conflict.  `fresh` is
-        // a new producer id if the request takes one and the state needs one.
-        std::function<ErrorCode(Transaction&, cluster::ProducerId fresh)> rule;
-        Done done = [](ErrorCode, const Transactor&) {};
-        bool takes_producer = false;
-        bool commits = false;
-        std::vector<PendingOffsets::Key> offsets = {};  // The offsets that the request adds.
-        bool is_accepted = false;  // It has succeeded, and its response waits for the markers.
-        std::uint64_t arrived_ms = 0;
-    };
+    using Request = TransactionRequest;
     // A transactional id with an unfinished transaction or with requests.
     struct Active {
         Transaction stored = {};
@@ -137,7 +133,10 @@ private:
         std::uint64_t deadline_ms = 0;  // When the open transaction times out, by the loop's clock.
     };
 
+    // Returns true if this broker coordinates in the metadata.
     bool is_coordinator() const;
+    // Returns the id's durable state, from its log or from the metadata.
+    LoggedTransaction find(const std::string& name) const;
     // Fences earlier coordinators, and then loads the unfinished transactions.
     void claim_epoch();
     // Loads one slice of the OpenTransactionIndex, and schedules the next slice.
@@ -159,7 +158,7 @@ private:
     // Records the offsets of `stored` and of the id's queued requests as pending.
     void index_offsets(const std::string& name, const Transaction& stored);
 
-    // Queues the request behind the id's earlier requests.
+    // Passes the request to the id's log, or queues it behind the id's earlier requests.
     void submit(const std::string& name, Request request);
     // Submits a request that adds partitions or groups to the transaction.
     void add_participants(const Transactor& who, Participants more, Done done);
@@ -177,7 +176,7 @@ private:
     void store(const std::string& name, Transaction next, cluster::Settle command,
                std::function<void(StoreResult)> then);
 
-    // Sends the markers of a decided transaction to its partitions and to its groups' logs.
+    // Sends the markers of a decided transaction to its partitions.
     void start_markers(const std::string& name, Active& active);
     // Counts markers, and finishes the transaction after the last one.
     void on_markers(const std::string& name, std::size_t count);
@@ -204,9 +203,8 @@ private:
     Stage stage_ = Stage::kLoading;
     cluster::Index epoch_ = 0;        // The version of kTransactionReignNote.
     cluster::Index last_commit_ = 0;  // The index of the command that decided the last commit.
-    std::uint64_t held_until_ms_ = 0;
-    std::uint64_t briefly_held_until_ms_ = 0;
-    std::set<std::string> held_;  // The ids whose commit waits for the two times above.
+    CommitHold hold_;
+    std::set<std::string> held_;  // The ids whose commit waits for the hold.
     std::map<std::string, Active> active_;
     std::uint64_t committing_ = 0;  // The number of active ids in the state kCommitting.
     CheckQueue checks_;

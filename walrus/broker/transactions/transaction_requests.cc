@@ -3,17 +3,34 @@
 
 #include <algorithm>
 #include <utility>
+#include <memory>
 
 #include "walrus/base/log.h"
 #include "walrus/broker/core.h"
 #include "walrus/broker/notes.h"
 #include "walrus/broker/outcomes.h"
 #include "walrus/broker/transactions/transaction_coordinator.h"
-#include "walrus/cluster/metadata/group_logs.h"
 #include "walrus/cluster/metadata/metadata_size.h"
 #include "walrus/protocol/kafka/standby_messages.h"
 
 namespace walrus::broker {
+
+void abort_for_timeout(const std::string& name, Transaction& transaction, net::Seldom& log_limiter,
+                       std::uint64_t now_ms) {
+    if (log_limiter.is_due("timeout of " + name, now_ms))
+        log(LogLevel::kInfo,
+            fmt::format("aborting the transaction of transactional id '{}' (producer id {}): "
+                        "it has been open for longer than its transaction.timeout.ms of {}",
+                        name, transaction.producer, transaction.timeout_ms));
+    transaction.time_out();
+}
+
+std::string describe_forced_abort(const std::string& name, cluster::ProducerId producer) {
+    return fmt::format(
+        "aborting the transaction of transactional id '{}' (producer id {}) at the request of an "
+        "admin client",
+        name, producer);
+}
 
 void TransactionCoordinator::init(const Transactor& who, std::int64_t timeout_ms, Done done) {
     const std::uint64_t max_ms = core_.options.transaction_max_timeout_ms;
@@ -55,7 +72,7 @@ void TransactionCoordinator::add_participants(const Transactor& who, Participant
     auto rule = [this, who, more = std::move(more)](Transaction& transaction, cluster::ProducerId) {
         return transaction.add(who, more, core_.loop.wall_ms());
     };
-    submit(who.name, {.rule = std::move(rule), .done = std::move(done)});
+    submit(who.name, {.rule = std::move(rule), .done = std::move(done), .adds = true});
 }
 
 void TransactionCoordinator::add_offsets(const Transactor& who, const std::string& group,
@@ -89,7 +106,6 @@ void TransactionCoordinator::add_offsets(const Transactor& who, const std::strin
     }
     auto rule = [this, who, group, adds_group, commits = std::move(commits)](
                     Transaction& transaction, cluster::ProducerId) mutable {
-        if (cluster::has_group_logs(core_.state().data())) return ErrorCode::kNotCoordinator;
         for (cluster::CursorCommit& commit : commits)
             commit.generation = core_.state().applied_index();
         if (adds_group) {
@@ -104,20 +120,21 @@ void TransactionCoordinator::add_offsets(const Transactor& who, const std::strin
 
 void TransactionCoordinator::join_group(const Transactor& who, const std::string& group,
                                         bool adds_group, Stamped done) {
-    auto rule = [this, who, group, adds_group](Transaction& transaction, cluster::ProducerId) {
+    if (!core_.has_group_logs) return done(ErrorCode::kNotCoordinator, 0);
+    const auto serial = std::make_shared<std::uint64_t>();
+    auto rule = [this, who, group, adds_group, serial](Transaction& transaction,
+                                                       cluster::ProducerId) {
+        *serial = transaction.serial;
         if (adds_group) {
             const ErrorCode error = transaction.add(who, {.groups = {group}}, core_.loop.wall_ms());
             if (error != ErrorCode::kNone) return error;
         }
         return transaction.join_group(who, group);
     };
-    auto on_joined = [this, done = std::move(done)](ErrorCode error, const Transactor& joined) {
-        const auto producer = static_cast<cluster::ProducerId>(joined.producer);
-        const cluster::Index began =
-            error == ErrorCode::kNone ? OpenTransactionIndex::began(core_.state(), producer) : 0;
-        done(error == ErrorCode::kNone && began == 0 ? ErrorCode::kNotCoordinator : error, began);
+    auto on_joined = [serial, done = std::move(done)](ErrorCode error, const Transactor&) {
+        done(error, *serial);
     };
-    submit(who.name, {.rule = std::move(rule), .done = std::move(on_joined)});
+    submit(who.name, {.rule = std::move(rule), .done = std::move(on_joined), .adds = true});
 }
 
 void TransactionCoordinator::end(const Transactor& who, bool commits, Done done) {

@@ -34,8 +34,8 @@ struct TransactionDescription {
     std::vector<TopicPartition> partitions = {};
 };
 
-// The gauges other than the limits are 0 on a broker that is not the coordinator.  The counters
-// count what this broker has done since it started.
+// The gauges describe the ids that this broker coordinates.  The counters count what it has done
+// since it started.
 struct TransactionStats {
     std::uint64_t ids = 0;
     std::uint64_t id_limit = 0;

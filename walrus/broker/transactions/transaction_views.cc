@@ -3,6 +3,8 @@
 #include "walrus/broker/notes.h"
 #include "walrus/broker/topics/topic_names.h"
 #include "walrus/broker/transactions/transaction_coordinator.h"
+#include "walrus/broker/transactions/logs/logged_transactions.h"
+#include "walrus/broker/coordinator/coordinator_runtime.h"
 
 namespace walrus::broker {
 namespace {
@@ -25,19 +27,37 @@ std::optional<TransactionCoordinator::Places> TransactionCoordinator::unstable(
     return places;
 }
 
+ErrorCode TransactionCoordinator::ownership(const std::string& name) const {
+    if (core_.is_closed) return ErrorCode::kCoordinatorNotAvailable;
+    if (!core_.has_group_logs) return is_coordinator() ? ErrorCode::kNone : ErrorCode::kNotCoordinator;
+    if (name.empty()) return ErrorCode::kNone;  // Every broker rejects it itself.
+    const std::uint32_t log = cluster::coordinator_log_number(name);
+    if (!core_.coordinators->leads(log)) return ErrorCode::kNotCoordinator;
+    return core_.coordinators->state(log) != nullptr ? ErrorCode::kNone
+                                                     : ErrorCode::kCoordinatorLoadInProgress;
+}
+
 TransactionStats TransactionCoordinator::stats() const {
     TransactionStats stats = counters_;
-    stats.ids = ids_.count();
-    stats.id_bytes = ids_.bytes();
+    stats.ids = ids_.usage().count;
+    stats.id_bytes = ids_.usage().bytes;
     stats.id_limit = core_.options.max_transactional_ids;
-    stats.id_limit_bytes = core_.options.transactional_id_bytes;
-    // The ids' share of the metadata is known only when all of them are counted.
-    stats.id_limit_bytes = ids_.max_bytes(core_.state());
+    stats.id_limit_bytes = ids_.limits().max_bytes(core_.state());
+    core_.logged_transactions->add_to(stats);
     return stats;
 }
 
+bool TransactionCoordinator::knows_all_ids() const {
+    return !core_.has_group_logs || core_.logged_transactions->knows_all_ids();
+}
+
 std::vector<std::string> TransactionCoordinator::names_after(std::string_view after,
-                                                             std::size_t limit) const {
+                                                             std::size_t limit,
+                                                             bool only_unfinished) const {
+    if (core_.has_group_logs)
+        return core_.logged_transactions->names_after(after, limit, only_unfinished);
+    if (only_unfinished && OpenTransactionIndex::is_complete(core_.state()))
+        return OpenTransactionIndex::names_after(core_.state(), after, limit);
     std::vector<std::string> names;
     const auto& notes = core_.state().data().notes;
     for (auto at = notes.upper_bound(transaction_note(after));
@@ -47,18 +67,16 @@ std::vector<std::string> TransactionCoordinator::names_after(std::string_view af
     return names;
 }
 
-std::vector<std::string> TransactionCoordinator::unfinished_names_after(std::string_view after,
-                                                                        std::size_t limit) const {
-    if (!OpenTransactionIndex::is_complete(core_.state())) return names_after(after, limit);
-    return OpenTransactionIndex::names_after(core_.state(), after, limit);
+LoggedTransaction TransactionCoordinator::find(const std::string& name) const {
+    if (core_.has_group_logs) return core_.logged_transactions->find(name);
+    return {find_transaction(core_.state(), name), core_.state().note(transaction_note(name)).version};
 }
 
 std::optional<TransactionDescription> TransactionCoordinator::describe(
     const std::string& name) const {
-    const Transaction kept = find_transaction(core_.state(), name);
+    const Transaction kept = find(name).transaction;
     if (kept.producer == 0) return std::nullopt;
-    TransactionDescription described{.who = {name, static_cast<std::int64_t>(kept.producer),
-                                             static_cast<std::int16_t>(kept.epoch)},
+    TransactionDescription described{.who = transactor_of(name, kept),
                                      .state = transaction_state_name(kept.state),
                                      .timeout_ms = kept.timeout_ms};
     if (kept.is_unfinished()) described.began_ms = kept.began_ms;
@@ -69,7 +87,7 @@ std::optional<TransactionDescription> TransactionCoordinator::describe(
 }
 
 std::string_view TransactionCoordinator::name_of(std::int64_t producer) const {
-    return core_.state().note(producer_note(static_cast<std::uint64_t>(producer))).text;
+    return core_.logged_transactions->name_of(static_cast<cluster::ProducerId>(producer));
 }
 
 }  // namespace walrus::broker

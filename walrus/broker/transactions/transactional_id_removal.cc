@@ -1,7 +1,4 @@
 // How a TransactionCoordinator deletes the ids that TransactionalIds has chosen to expire or evict.
-#include <fmt/format.h>
-
-#include <algorithm>
 #include <utility>
 
 #include "walrus/base/log.h"
@@ -48,15 +45,10 @@ void TransactionCoordinator::end_removal(const std::vector<TransactionalIds::Rem
         ids_.removed(removal.name, removal.candidate.producer);
         ++(removal.is_expired ? counters_.expirations : counters_.evictions);
         if (removal.is_expired || !log_limiter_.is_due("eviction", core_.loop.now_ms())) continue;
-        const std::uint64_t wall_ms =
-            std::max(core_.loop.wall_ms(), removal.candidate.last_used_ms);
         log(LogLevel::kInfo,
-            fmt::format("evicted transactional id '{}' after {} s without use: there are {} ids "
-                        "(max_transactional_ids is {}) that use {} of {} bytes; this broker has "
-                        "evicted {} ids since it started",
-                        removal.name, (wall_ms - removal.candidate.last_used_ms) / 1000,
-                        ids_.count(), core_.options.max_transactional_ids, ids_.bytes(),
-                        ids_.max_bytes(core_.state()), counters_.evictions));
+            ids_.limits().describe_eviction(core_.state(), ids_.usage(), removal.name,
+                                            removal.candidate.last_used_ms, core_.loop.wall_ms(),
+                                            counters_.evictions));
     }
     is_removing_ = false;
     start_removal();

@@ -1,5 +1,7 @@
 #include "walrus/broker/transactions/transactional_ids.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -30,6 +32,58 @@ std::uint64_t minus_or_zero(std::uint64_t left, std::uint64_t right) {
 
 }  // namespace
 
+std::uint64_t IdLimits::max_bytes(const cluster::ClusterState& state) const {
+    return std::min({max_bytes_, kMaxIdBytes, cluster::metadata_limit_bytes(state.data()) / 4});
+}
+
+// The ids' bytes and the overhead of their two entries each get a quarter of the memory limit.  Old
+// ids are thus evicted before new ids or consumer groups are rejected.
+std::uint64_t IdLimits::max_count(const cluster::ClusterState& state) const {
+    return std::min(max_ids_, cluster::metadata_limit_bytes(state.data()) / 4 /
+                                  (2 * cluster::kEntryOverheadBytes));
+}
+
+bool IdLimits::is_full(const cluster::ClusterState& state, const IdUsage& used) const {
+    return used.count >= max_count(state) || used.bytes >= max_bytes(state);
+}
+
+// Exactly `max_ids` ids are all kept.  An id beyond that number evicts up to a slice, and eviction
+// by size starts below the limit, so that the next new ids need none.
+IdUsage IdLimits::target(const cluster::ClusterState& state, const IdUsage& used,
+                         bool needs_space) const {
+    IdUsage most{max_count(state), max_bytes(state)};
+    most -= {0, most.bytes / 32};
+    if (used.count + (needs_space ? 1 : 0) > most.count)
+        most -= {std::clamp<std::uint64_t>(most.count / 32, 1, TransactionalIds::kSliceIds), 0};
+    return most;
+}
+
+bool IdLimits::is_expired(std::uint64_t last_used_ms, std::uint64_t wall_ms) const {
+    if (mutant_on(Mutant::kIdsNeverExpire)) return false;
+    if (mutant_on(Mutant::kIdsExpireEarly)) wall_ms += expiration_ms_ / 2;
+    return minus_or_zero(wall_ms, last_used_ms) >= expiration_ms_;
+}
+
+std::string IdLimits::describe_rejection(const cluster::ClusterState& state, const IdUsage& used,
+                                         const std::string& name) const {
+    return fmt::format(
+        "cannot create transactional id '{}': this broker coordinates {} ids "
+        "(max_transactional_ids is {}) that use {} of {} bytes, and all of them "
+        "have open transactions; the client retries until one ends",
+        name, used.count, max_ids_, used.bytes, max_bytes(state));
+}
+
+std::string IdLimits::describe_eviction(const cluster::ClusterState& state, const IdUsage& used,
+                                        const std::string& name, std::uint64_t last_used_ms,
+                                        std::uint64_t wall_ms, std::uint64_t evictions) const {
+    return fmt::format(
+        "evicted transactional id '{}' after {} s without use: this broker coordinates {} ids "
+        "(max_transactional_ids is {}) that use {} of {} bytes, and has evicted {} ids since it "
+        "started",
+        name, minus_or_zero(wall_ms, last_used_ms) / 1000, used.count, max_ids_, used.bytes,
+        max_bytes(state), evictions);
+}
+
 void TransactionalIds::load_slice(const cluster::ClusterState& state,
                                   const std::function<void(const std::string&)>& on_unfinished) {
     if (!next_to_load_) return;
@@ -52,73 +106,38 @@ void TransactionalIds::load_slice(const cluster::ClusterState& state,
 
 void TransactionalIds::added(std::string_view name, const Candidate& candidate) {
     if (!is_counted(name)) return;
-    ++count_;
-    bytes_ += id_bytes(name, candidate.producer);
+    used_ += {1, id_bytes(name, candidate.producer)};
     oldest_first_.push(candidate);
 }
 
 void TransactionalIds::removed(std::string_view name, cluster::ProducerId producer) {
     if (!is_counted(name)) return;
     needs_space_ = false;
-    count_ = minus_or_zero(count_, 1);
-    bytes_ = minus_or_zero(bytes_, id_bytes(name, producer));
-}
-
-std::uint64_t TransactionalIds::max_bytes(const cluster::ClusterState& state) const {
-    return std::min({max_bytes_, kMaxIdBytes, cluster::metadata_limit_bytes(state.data()) / 4});
-}
-
-// The ids' bytes and the overhead of their two entries each get a quarter of the metadata limit.
-// Old ids are thus evicted before new ids or consumer groups are rejected.
-std::uint64_t TransactionalIds::max_count(const cluster::ClusterState& state) const {
-    return std::min(max_ids_, cluster::metadata_limit_bytes(state.data()) / 4 /
-                                  (2 * cluster::kEntryOverheadBytes));
+    used_ -= {1, id_bytes(name, producer)};
 }
 
 bool TransactionalIds::request_space(const cluster::ClusterState& state) {
-    if (!is_loaded() || (count_ < max_count(state) && bytes_ < max_bytes(state))) return true;
+    if (!is_loaded() || !limits_.is_full(state, used_)) return true;
     needs_space_ = true;
     return false;
 }
 
-// Exactly `max_ids` ids are all kept.  An id beyond that number evicts up to a slice, so that the
-// next new ids do not have to wait.
-std::uint64_t TransactionalIds::target_count(const cluster::ClusterState& state) const {
-    const std::uint64_t max_ids = max_count(state);
-    if (count_ + (needs_space_ ? 1 : 0) <= max_ids) return max_ids;
-    return minus_or_zero(max_ids, std::clamp<std::uint64_t>(max_ids / 32, 1, kSliceIds));
-}
-
-// Eviction starts below the limit, so that a request for a new id seldom has to wait for it.
-std::uint64_t TransactionalIds::target_bytes(const cluster::ClusterState& state) const {
-    const std::uint64_t limit = max_bytes(state);
-    return limit - limit / 32;
-}
-
-bool TransactionalIds::is_expired(const Candidate& candidate, std::uint64_t wall_ms) const {
-    if (mutant_on(Mutant::kIdsNeverExpire)) return false;
-    if (mutant_on(Mutant::kIdsExpireEarly)) wall_ms += expiration_ms_ / 2;
-    return minus_or_zero(wall_ms, candidate.last_used_ms) >= expiration_ms_;
-}
-
 bool TransactionalIds::has_work(const cluster::ClusterState& state, std::uint64_t wall_ms) const {
     return is_loaded() && has_candidates() &&
-           (count_ > target_count(state) || bytes_ >= target_bytes(state) ||
-            is_expired(oldest_first_.top(), wall_ms));
+           (used_.exceeds(limits_.target(state, used_, needs_space_)) ||
+            limits_.is_expired(oldest_first_.top().last_used_ms, wall_ms));
 }
 
 std::vector<TransactionalIds::Removal> TransactionalIds::take_removable(
     const cluster::ClusterState& state, std::uint64_t wall_ms,
     const std::function<bool(const std::string&)>& is_in_use) {
     std::vector<Removal> removals;
-    const std::uint64_t target = target_bytes(state);
-    const std::uint64_t excess_ids = minus_or_zero(count_, target_count(state));
-    std::uint64_t bytes_left = bytes_;
+    const IdUsage target = limits_.target(state, used_, needs_space_);
+    IdUsage left = used_;
     for (std::size_t examined = 0; examined < kSliceIds && has_candidates(); ++examined) {
         const Candidate oldest = oldest_first_.top();
-        const bool expired = is_expired(oldest, wall_ms);
-        const bool is_in_excess = removals.size() < excess_ids || bytes_left >= target;
-        if ((!expired && !is_in_excess) || bytes_ - bytes_left >= kIdSliceBytes) break;
+        const bool expired = limits_.is_expired(oldest.last_used_ms, wall_ms);
+        if ((!expired && !left.exceeds(target)) || used_.bytes - left.bytes >= kIdSliceBytes) break;
         oldest_first_.pop();
         const std::string& name = state.note(producer_note(oldest.producer)).text;
         const Transaction stored = find_transaction(state, name);
@@ -129,7 +148,7 @@ std::vector<TransactionalIds::Removal> TransactionalIds::take_removable(
             oldest_first_.push({stored.began_ms, oldest.producer});
         } else {
             removals.push_back({oldest, name, state.note(transaction_note(name)).version, expired});
-            bytes_left = minus_or_zero(bytes_left, id_bytes(name, oldest.producer));
+            left -= {1, id_bytes(name, oldest.producer)};
         }
     }
     return removals;

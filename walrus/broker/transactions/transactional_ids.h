@@ -11,10 +11,56 @@
 #include <string>
 #include <string_view>
 #include <vector>
+#include <algorithm>
 
 #include "walrus/cluster/metadata/cluster_state.h"
 
 namespace walrus::broker {
+
+// A number of transactional ids, and their size.  That excludes the partitions and offsets of
+// unfinished transactions, so that a few large transactions cannot displace other applications.
+struct IdUsage {
+    std::uint64_t count = 0;
+    std::uint64_t bytes = 0;
+
+    void operator+=(const IdUsage& more) { *this = {count + more.count, bytes + more.bytes}; }
+    void operator-=(const IdUsage& less) {
+        *this = {count - std::min(count, less.count), bytes - std::min(bytes, less.bytes)};
+    }
+    bool exceeds(const IdUsage& target) const {
+        return count > target.count || bytes >= target.bytes;
+    }
+};
+
+// When the ids of one coordinating broker expire, and how many it keeps.
+class IdLimits {
+public:
+    IdLimits(std::uint64_t expiration_ms, std::uint64_t max_ids, std::uint64_t max_bytes)
+        : expiration_ms_(expiration_ms), max_ids_(max_ids), max_bytes_(max_bytes) {}
+
+    // Returns `max_bytes`, or less if the memory limit allows less.
+    std::uint64_t max_bytes(const cluster::ClusterState& state) const;
+    // Returns true if another id needs an eviction.
+    bool is_full(const cluster::ClusterState& state, const IdUsage& used) const;
+    // Returns the usage that evictions must reach.  `needs_space`: a new id waits for them.
+    IdUsage target(const cluster::ClusterState& state, const IdUsage& used, bool needs_space) const;
+    bool is_expired(std::uint64_t last_used_ms, std::uint64_t wall_ms) const;
+
+    // These two return log lines.
+    std::string describe_rejection(const cluster::ClusterState& state, const IdUsage& used,
+                                   const std::string& name) const;
+    std::string describe_eviction(const cluster::ClusterState& state, const IdUsage& used,
+                                  const std::string& name, std::uint64_t last_used_ms,
+                                  std::uint64_t wall_ms, std::uint64_t evictions) const;
+
+private:
+    // Returns the number of ids that max_transactional_ids and the memory limit allow.
+    std::uint64_t max_count(const cluster::ClusterState& state) const;
+
+    std::uint64_t expiration_ms_;
+    std::uint64_t max_ids_;
+    std::uint64_t max_bytes_;
+};
 
 // Used by one thread at a time.
 class TransactionalIds {
@@ -37,8 +83,7 @@ public:
         bool is_expired = false;     // If false, the id is evicted for lack of space.
     };
 
-    TransactionalIds(std::uint64_t expiration_ms, std::uint64_t max_ids, std::uint64_t max_bytes)
-        : expiration_ms_(expiration_ms), max_ids_(max_ids), max_bytes_(max_bytes) {}
+    explicit TransactionalIds(const IdLimits& limits) : limits_(limits) {}
 
     // Counts the next ids of the metadata, and reports those with an unfinished transaction.  Ids
     // may be added between the slices.  Nothing expires or is evicted before the last slice.
@@ -49,14 +94,10 @@ public:
     // Records that the metadata has gained or lost an id with this producer id.
     void added(std::string_view name, const Candidate& candidate);
     void removed(std::string_view name, cluster::ProducerId producer);
-    void clear() { *this = TransactionalIds(expiration_ms_, max_ids_, max_bytes_); }
+    void clear() { *this = TransactionalIds(limits_); }
 
-    std::uint64_t count() const { return count_; }
-    // Excludes the partitions and offsets of unfinished transactions, so that a few large
-    // transactions cannot displace the ids of other applications.
-    std::uint64_t bytes() const { return bytes_; }
-    // Returns `max_bytes`, or less if the limits of the metadata allow less.
-    std::uint64_t max_bytes(const cluster::ClusterState& state) const;
+    const IdUsage& usage() const { return used_; }
+    const IdLimits& limits() const { return limits_; }
     // Returns true if another id may be added.  Otherwise take_removable() makes space for it.
     bool request_space(const cluster::ClusterState& state);
 
@@ -73,23 +114,13 @@ public:
     void release(const std::string& name);
 
 private:
-    // Returns the size above which ids are evicted.
-    std::uint64_t target_bytes(const cluster::ClusterState& state) const;
-    // Returns the number of ids above which ids are evicted.
-    std::uint64_t target_count(const cluster::ClusterState& state) const;
-    // Returns the number of ids that max_transactional_ids and the metadata limit allow.
-    std::uint64_t max_count(const cluster::ClusterState& state) const;
     // Returns true if load_slice() has passed the id.
     bool is_counted(std::string_view name) const { return !next_to_load_ || name < *next_to_load_; }
-    bool is_expired(const Candidate& candidate, std::uint64_t wall_ms) const;
 
-    std::uint64_t expiration_ms_;
-    std::uint64_t max_ids_;
-    std::uint64_t max_bytes_;
+    IdLimits limits_;
     std::optional<std::string> next_to_load_ = std::string();  // Not set after the last slice.
     bool needs_space_ = false;  // request_space() has failed, and no id was removed since.
-    std::uint64_t count_ = 0;
-    std::uint64_t bytes_ = 0;
+    IdUsage used_;
     // Invariant: each id is in one of these two, or is being removed.  A deque grows without
     // copying millions of candidates in one event-loop iteration.
     std::priority_queue<Candidate, std::deque<Candidate>, std::greater<>> oldest_first_;

@@ -1,4 +1,4 @@
-// Expiration and eviction of transactional ids.
+// Expiration and eviction of transactional ids in the metadata.
 #include "walrus/broker/notes.h"
 #include "walrus/broker/testing/test_transactions.h"
 
@@ -10,7 +10,7 @@ constexpr std::uint64_t kExpirationMs = 20'000;
 
 class EvictionTest : public TransactionalWorld {
 protected:
-    EvictionTest() : TransactionalWorld({.transactional_id_bytes = kLimitBytes}) { make("a"); }
+    EvictionTest() : TransactionalWorld({.transactional_id_bytes = kLimitBytes, .uses_group_logs = false}) { make("a"); }
 
     void create_ids(int count) {
         for (int i = 0; i < count; ++i) init("id" + std::to_string(next_id_++));
@@ -116,7 +116,7 @@ class ExpirationTest : public TransactionalWorld {
 protected:
     ExpirationTest()
         : TransactionalWorld({.transaction_max_timeout_ms = 3'600'000,
-                              .transactional_id_expiration_ms = kExpirationMs}) {
+                              .transactional_id_expiration_ms = kExpirationMs, .uses_group_logs = false}) {
         make("a");
     }
 };
@@ -176,7 +176,7 @@ TEST_F(ExpirationTest, ANewCoordinatorLoadsAndExpiresManyIdsInSlices) {
 
 class FullOfOpenTransactionsTest : public TransactionalWorld {
 protected:
-    FullOfOpenTransactionsTest() : TransactionalWorld({.transactional_id_bytes = kLimitBytes}) {
+    FullOfOpenTransactionsTest() : TransactionalWorld({.transactional_id_bytes = kLimitBytes, .uses_group_logs = false}) {
         make("a");
     }
 };
@@ -195,7 +195,7 @@ TEST_F(FullOfOpenTransactionsTest, ANewIdIsRejectedUntilATransactionEnds) {
 }
 
 TEST(TransactionalIds, AnIdThatIsCreatedDuringLoadingIsCountedOnce) {
-    TransactionalIds ids(kExpirationMs, 1'000'000, 512 << 20);
+    TransactionalIds ids({kExpirationMs, 1'000'000, 512 << 20});
     cluster::ClusterState state;
     const auto create = [&](const std::string& name) {
         const cluster::Index index = state.applied_index() + 1;
@@ -207,18 +207,18 @@ TEST(TransactionalIds, AnIdThatIsCreatedDuringLoadingIsCountedOnce) {
     for (std::size_t i = 0; i <= TransactionalIds::kLoadSliceIds; ++i)
         create("m" + std::to_string(i));
     ids.load_slice(state, [](const std::string&) {});
-    EXPECT_EQ(ids.count(), TransactionalIds::kLoadSliceIds);
+    EXPECT_EQ(ids.usage().count, TransactionalIds::kLoadSliceIds);
     EXPECT_FALSE(ids.has_work(state, 2 * kExpirationMs));
     create("a");
     create("z");
     ids.load_slice(state, [](const std::string&) {});
-    EXPECT_EQ(ids.count(), TransactionalIds::kLoadSliceIds + 3);
+    EXPECT_EQ(ids.usage().count, TransactionalIds::kLoadSliceIds + 3);
     EXPECT_TRUE(ids.has_work(state, 2 * kExpirationMs));
 }
 
 class IdCountTest : public TransactionalWorld {
 protected:
-    IdCountTest() : TransactionalWorld({.max_transactional_ids = 3}) { make("a"); }
+    IdCountTest() : TransactionalWorld({.max_transactional_ids = 3, .uses_group_logs = false}) { make("a"); }
 };
 
 TEST_F(IdCountTest, OnlyAnIdBeyondTheLimitEvictsAndOpenTransactionsAreKept) {

@@ -2,13 +2,15 @@
 #include "walrus/broker/notes.h"
 #include "walrus/broker/testing/test_transactions.h"
 #include "walrus/broker/transactions/transaction.h"
+#include "walrus/broker/transactions/logs/transaction_entries.h"
 
 namespace walrus::broker {
 namespace {
 
-class TransactionsTest : public TransactionalWorld {
+// The parameter is true if the transactions are still in the metadata.
+class TransactionsTest : public ::testing::WithParamInterface<bool>, public TransactionalWorld {
 protected:
-    TransactionsTest() {
+    TransactionsTest() : TransactionalWorld(with_groups_in_metadata(GetParam())) {
         make("a", {{"walrus.segment.records", "40"}});
         make("b");
     }
@@ -23,6 +25,15 @@ protected:
         WALRUS_ASSERT(world_.run_until([&] { return error.has_value(); }));
         return *error;
     }
+    // Makes the coordinator forget the id "p", as an unclean seal or a recovery can.
+    void lose_transaction() {
+        if (GetParam())
+            world_.member(1).propose(cluster::SetNotes{{{transaction_note("p"), ""}}},
+                                     [](const auto&) {});
+        else
+            overwrite_log("p", {{transactional_id_key("p"), ""}});
+        world_.run_for(500);
+    }
     std::uint64_t offset_of(const std::string& group) {
         return world_.offsets(group)
             .committed(group, "a", 0)
@@ -31,7 +42,7 @@ protected:
     }
 };
 
-TEST_F(TransactionsTest, AStandbyTopicJoinsNoTransactionAndGetsNoMarker) {
+TEST_P(TransactionsTest, AStandbyTopicJoinsNoTransactionAndGetsNoMarker) {
     make("copy", {{"walrus.standby", "true"}});
     const Transactor who = init("stray");
     ASSERT_EQ(add(who, "b"), ErrorCode::kNone);
@@ -53,7 +64,7 @@ TEST(WideTransaction, OnePartitionIsFoundWithoutReadingTheOffsets) {
     EXPECT_EQ(decode_for_partition(bytes.substr(0, 50), 2), Transaction());
 }
 
-TEST_F(TransactionsTest, AWideCommitWritesOneMarkerInEachPartition) {
+TEST_P(TransactionsTest, AWideCommitWritesOneMarkerInEachPartition) {
     constexpr std::int32_t kPartitions = 900;  // Each leader needs two requests.
     ASSERT_TRUE(world_.create(world_.controller(), {.name = "wide", .partitions = kPartitions}));
     world_.run_for(1'000);
@@ -63,7 +74,7 @@ TEST_F(TransactionsTest, AWideCommitWritesOneMarkerInEachPartition) {
     ASSERT_EQ(ask(who, [&](auto done) { coordinator().add(who, places, done); }), ErrorCode::kNone);
     ASSERT_EQ(end(who, true), ErrorCode::kNone);
     world_.run_for(5'000);
-    EXPECT_TRUE(coordinator().committing().empty());
+    EXPECT_EQ(coordinator().describe("p").value().state, "CompleteCommit");
     for (std::int32_t index = 0; index < kPartitions; ++index) {
         const auto leader =
             static_cast<cluster::NodeId>(world_[1].find("wide", index)->info().leader);
@@ -71,7 +82,7 @@ TEST_F(TransactionsTest, AWideCommitWritesOneMarkerInEachPartition) {
     }
 }
 
-TEST_F(TransactionsTest, RecordsAndOffsetsCountTogetherWhenTheyCommit) {
+TEST_P(TransactionsTest, RecordsAndOffsetsCountTogetherWhenTheyCommit) {
     const Transactor who = init("p");
     write(who, "a", "1");
     write(who, "b", "2");
@@ -90,10 +101,10 @@ TEST_F(TransactionsTest, RecordsAndOffsetsCountTogetherWhenTheyCommit) {
     EXPECT_EQ(end(who, false), ErrorCode::kInvalidTxnState);
 }
 
-TEST_F(TransactionsTest, ACommitWaitsUntilItIsReleasedOrTheHoldRunsOut) {
+TEST_P(TransactionsTest, ACommitWaitsUntilItIsReleasedOrTheHoldRunsOut) {
     const auto stamp = [&](std::optional<std::uint64_t> hold_ms) {
         std::optional<std::uint64_t> told;
-        coordinator().hold_commits(hold_ms, [&](ErrorCode, std::uint64_t now) { told = now; });
+        world_[world_.controller()].transactions()->hold_commits(hold_ms, [&](const CommitActivity& now) { told = now.stamp; });
         WALRUS_ASSERT(world_.run_until([&] { return told.has_value(); }));
         return *told;
     };
@@ -113,7 +124,7 @@ TEST_F(TransactionsTest, ACommitWaitsUntilItIsReleasedOrTheHoldRunsOut) {
     }
 }
 
-TEST_F(TransactionsTest, ASuccessorAbortsWhatIsOpenAndFencesWhoHadTheName) {
+TEST_P(TransactionsTest, ASuccessorAbortsWhatIsOpenAndFencesWhoHadTheName) {
     const Transactor old = init("p");
     write(old, "a", "old");
     const Transactor next = init("p");
@@ -124,7 +135,7 @@ TEST_F(TransactionsTest, ASuccessorAbortsWhatIsOpenAndFencesWhoHadTheName) {
     EXPECT_EQ(committed("a"), Texts{"new"});
 }
 
-TEST_F(TransactionsTest, ABatchBehindItsTransactionOpensNone) {
+TEST_P(TransactionsTest, ABatchBehindItsTransactionOpensNone) {
     const Transactor who = init("p");
     write(who, "a", "1");
     EXPECT_EQ(append("b", {"not added"}, who), AppendOutcome::kNotInTransaction);
@@ -134,7 +145,7 @@ TEST_F(TransactionsTest, ABatchBehindItsTransactionOpensNone) {
     EXPECT_EQ(committed("a"), Texts{"plain"});
 }
 
-TEST_F(TransactionsTest, APlainBatchIsRejectedWhileItsProducerHasAnOpenTransaction) {
+TEST_P(TransactionsTest, APlainBatchIsRejectedWhileItsProducerHasAnOpenTransaction) {
     const Transactor who = init("p");
     write(who, "a", "1");
     EXPECT_EQ(append("a", {"plain"}, who, false), AppendOutcome::kNotInTransaction);
@@ -143,10 +154,10 @@ TEST_F(TransactionsTest, APlainBatchIsRejectedWhileItsProducerHasAnOpenTransacti
     EXPECT_EQ(committed("a"), Texts{"later"});
 }
 
-TEST_F(TransactionsTest, OnlyGroupsThatWereAddedToThisTransactionTakeOffsets) {
+TEST_P(TransactionsTest, OnlyGroupsThatWereAddedToThisTransactionTakeOffsets) {
     const Transactor who = init("p");
     ASSERT_EQ(add_group(who, "added"), ErrorCode::kNone);
-    restart(world_.controller());
+    restart(coordinating_broker());
     EXPECT_EQ(add_offset(who, "other", "a", 1), ErrorCode::kInvalidTxnState);
     EXPECT_EQ(add_offset(who, "added", "a", 2), ErrorCode::kNone);
     ASSERT_EQ(end(who, true), ErrorCode::kNone);
@@ -156,7 +167,7 @@ TEST_F(TransactionsTest, OnlyGroupsThatWereAddedToThisTransactionTakeOffsets) {
     EXPECT_EQ(add_offset(who, "added", "a", 3), ErrorCode::kInvalidTxnState);
 }
 
-TEST_F(TransactionsTest, AForcedAbortEndsTheTransactionEverywhereAndFencesItsProducer) {
+TEST_P(TransactionsTest, AForcedAbortEndsTheTransactionEverywhereAndFencesItsProducer) {
     init("p");
     const Transactor who = init("p");
     write(who, "a", "1");
@@ -177,7 +188,7 @@ TEST_F(TransactionsTest, AForcedAbortEndsTheTransactionEverywhereAndFencesItsPro
     EXPECT_EQ(force_abort(who, "a"), ErrorCode::kNone) << "its response may have been lost";
 }
 
-TEST_F(TransactionsTest, AForcedAbortThatRacesWithTheCommitLeavesNoHalfTransaction) {
+TEST_P(TransactionsTest, AForcedAbortThatRacesWithTheCommitLeavesNoHalfTransaction) {
     Texts expected;
     for (std::uint64_t delay_ms = 0; delay_ms < 40; delay_ms += 2) {
         const Transactor who = init("p");
@@ -195,27 +206,26 @@ TEST_F(TransactionsTest, AForcedAbortThatRacesWithTheCommitLeavesNoHalfTransacti
     EXPECT_EQ(committed("b"), expected);
 }
 
-TEST_F(TransactionsTest, AForcedAbortEndsATransactionThatTheCoordinatorDoesNotKnow) {
+TEST_P(TransactionsTest, AForcedAbortEndsATransactionThatTheCoordinatorDoesNotKnow) {
     const Transactor who = init("p");
     write(who, "a", "1");
-    world_.member(1).propose(cluster::SetNotes{{{transaction_note("p"), ""}}}, [](const auto&) {});
-    world_.run_for(500);
+    lose_transaction();
     ASSERT_TRUE(world_.producers(led("a"))->at(0).transaction_from);
     EXPECT_EQ(force_abort(who, "a"), ErrorCode::kNone);
     EXPECT_FALSE(world_.producers(led("a"))->at(0).transaction_from);
 }
 
-TEST_F(TransactionsTest, TheNextCoordinatorAbortsWhatTakesTooLong) {
+TEST_P(TransactionsTest, TheNextCoordinatorAbortsWhatTakesTooLong) {
     const Transactor who = init("p", 10'000);
     write(who, "a", "1");
     append("a", {"plain"});
-    restart(world_.controller());
+    restart(coordinating_broker());
     world_.run_for(11'000);
     EXPECT_EQ(committed("a"), Texts{"plain"});
     EXPECT_EQ(end(who, true), ErrorCode::kProducerFenced);
 }
 
-TEST_F(TransactionsTest, WhatAFormerCoordinatorStillProposesChangesNothing) {
+TEST_P(TransactionsTest, WhatAFormerCoordinatorStillProposesChangesNothing) {
     init("p");
     const cluster::ClusterState& state = world_.member(world_.controller()).state();
     const cluster::Settle late{kTransactionReignNote,
@@ -230,7 +240,7 @@ TEST_F(TransactionsTest, WhatAFormerCoordinatorStillProposesChangesNothing) {
     EXPECT_EQ(offset_of("p"), 0U);
 }
 
-TEST_F(TransactionsTest, ADeletedTopicHoldsNoCommitUp) {
+TEST_P(TransactionsTest, ADeletedTopicHoldsNoCommitUp) {
     const Transactor who = init("p");
     write(who, "a", "1");
     write(who, "b", "2");
@@ -239,17 +249,17 @@ TEST_F(TransactionsTest, ADeletedTopicHoldsNoCommitUp) {
     EXPECT_EQ(coordinator().describe("p")->state, "CompleteCommit");
 }
 
-TEST_F(TransactionsTest, WhatTheMetadataKnowsNothingOfIsAborted) {
+TEST_P(TransactionsTest, ATransactionThatTheCoordinatorDoesNotKnowIsAborted) {
     write(init("p"), "a", "1");
     append("a", {"plain"});
-    world_.member(1).propose(cluster::SetNotes{{{transaction_note("p"), ""}}}, [](const auto&) {});
-    world_.run_for(500);
+    lose_transaction();
+    world_.run_for(30'000);
     committed("a");
     world_.run_for(500);
     EXPECT_EQ(committed("a"), Texts{"plain"});
 }
 
-TEST_F(TransactionsTest, AbortsThatTheLedgerHasForgottenAreFoundInTheLog) {
+TEST_P(TransactionsTest, AbortsThatTheLedgerHasForgottenAreFoundInTheLog) {
     const Transactor quick = init("quick");
     const Transactor slow = init("slow");
     Texts expected;
@@ -267,7 +277,7 @@ TEST_F(TransactionsTest, AbortsThatTheLedgerHasForgottenAreFoundInTheLog) {
     EXPECT_EQ(committed("a", middle), Texts(expected.begin() + 10, expected.end()));
 }
 
-TEST_F(TransactionsTest, GetGivesOnlyWhatCounts) {
+TEST_P(TransactionsTest, GetGivesOnlyWhatCounts) {
     const Transactor who = init("p");
     write(who, "b", "aborted");
     end(who, false);
@@ -279,7 +289,7 @@ TEST_F(TransactionsTest, GetGivesOnlyWhatCounts) {
 }
 
 // The producer that ends it dies with a node, so what became of it is told by its offset alone.
-TEST_F(TransactionsTest, NoneIsHalfWhicheverNodeDiesWhileItEnds) {
+TEST_P(TransactionsTest, NoneIsHalfWhicheverNodeDiesWhileItEnds) {
     SeededRandom random(seed_);
     Texts expected;
     Transactor who = init("p");
@@ -302,6 +312,8 @@ TEST_F(TransactionsTest, NoneIsHalfWhicheverNodeDiesWhileItEnds) {
         ASSERT_EQ(committed("b"), expected);
     }
 }
+
+INSTANTIATE_TEST_SUITE_P(Stores, TransactionsTest, ::testing::Bool());
 
 TEST(Transaction, AnInitThatIsSentAgainGetsTheSameEpoch) {
     Transaction kept{.producer = 5, .epoch = 3};

@@ -10,8 +10,8 @@
 
 namespace walrus::cluster {
 
-// Once this entry exists, the leader of a group's coordinator log coordinates the group.  It is
-// never changed or deleted.
+// Once this entry exists, the leader of a coordinator log coordinates the log's groups and
+// transactional ids.  It is never changed or deleted.
 inline constexpr const char* kGroupLogsNote = "cluster/group-logs";
 
 bool has_group_logs(const ClusterData& data);

@@ -58,6 +58,10 @@ void add_share_groups(const broker::ShareGroups& groups, Exposition& out) {
     out.sample({{"log", "metadata"}}, counters.metadata_writes);
     out.one("walrus_coordinator_logs_led", kGauge,
             "Number of coordinator logs that this broker leads.", groups.led_coordinator_logs());
+    out.one("walrus_coordinator_operations_total", kCounter,
+            "Number of operations on groups, transactions and share state that this broker has "
+            "run as the leader of coordinator logs.",
+            groups.coordinator_operations());
     out.one("walrus_coordinator_state_bytes", kGauge,
             "Estimated memory of the state of the coordinator logs that this broker leads.",
             groups.coordinator_state_bytes());

@@ -11,6 +11,8 @@
 #include "walrus/node/admin/admin_source.h"
 #include "walrus/node/admin/exposition.h"
 #include "walrus/raft/message.h"
+#include "walrus/broker/transactions/transaction_coordinator.h"
+#include <algorithm>
 
 namespace walrus::node {
 namespace {
@@ -28,6 +30,8 @@ std::vector<LimitUsage> cluster_limits(const AdminSource& source) {
     const auto raft = member.metadata_facts();
     const auto groups = cluster::note_budget(state, cluster::NoteKind::kGroups);
     const auto transactions = cluster::note_budget(state, cluster::NoteKind::kTransactions);
+    const broker::TransactionCoordinator* const coordinator = source.broker->transactions();
+    const std::uint64_t id_bytes = coordinator == nullptr ? 0 : coordinator->stats().id_bytes;
     const auto shares = cluster::note_budget(state, cluster::NoteKind::kShareGroups);
     std::vector<LimitUsage> limits = {
         {"topics", source.broker->counters().topics, source.config.config.max_topics,
@@ -42,7 +46,7 @@ std::vector<LimitUsage> cluster_limits(const AdminSource& source) {
          "delete the configs of unused groups"},
         {"share_group_metadata_bytes", shares.used_bytes, shares.limit_bytes / 4 * 3,
          "delete share groups"},
-        {"transaction_metadata_bytes", transactions.used_bytes, transactions.limit_bytes,
+        {"transaction_metadata_bytes", std::max(transactions.used_bytes, id_bytes), transactions.limit_bytes,
          "lower transactional_id_expiration_ms"},
         {"security_metadata_bytes", source.guard->store()->used_bytes(),
          source.guard->store()->limit_bytes(),

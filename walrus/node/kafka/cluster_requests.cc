@@ -314,8 +314,8 @@ Coordinator find_coordinator(const Context& context, const broker::ClusterDescri
                                : ErrorCode::kTransactionalIdAuthorizationFailed;
         return found;
     }
-    // The controller coordinates all transactions.  Any broker rejects the empty group id.
-    const broker::BrokerId id = is_group && !found.key.empty()
+    // Any broker rejects an empty id.
+    const broker::BrokerId id = !found.key.empty()
                                     ? context.broker.group_router().coordinator_of(found.key)
                                     : cluster.controller;
     const auto coordinator = std::ranges::find(cluster.brokers, id, &broker::BrokerAddress::id);

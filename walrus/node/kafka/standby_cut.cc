@@ -20,6 +20,10 @@ constexpr std::size_t kCutSliceEntries = 2'000;
 constexpr std::int64_t kLongestCutHoldMs = 2'000;
 constexpr std::size_t kCutStringBytes = 32'000;
 
+ErrorCode error_of(const broker::CommitActivity& activity) {
+    return activity.missing_logs.empty() ? activity.error : ErrorCode::kLeaderNotAvailable;
+}
+
 // The cut is valid if no transaction has committed between its first and its last step, so its
 // correctness does not depend on the hold.  The offsets are read before the ends, so no group is
 // ahead of its partition.
@@ -42,7 +46,7 @@ private:
     template <class... Arguments>
     std::function<void(Arguments...)> resume(void (StandbyCut::*step)(Arguments...)) {
         return [self = shared_from_this(), step](Arguments... arguments) {
-            if (!self->context_.alive.expired()) ((*self).*step)(std::move(arguments)...);
+            if (!self->context_.alive.expired()) ((*self).*step)(std::forward<Arguments>(arguments)...);
         };
     }
 
@@ -52,7 +56,9 @@ private:
 
     // A commit that was proposed before the hold may not count as in progress yet, so two
     // successive stamps must be equal.
-    void on_first_stamp(ErrorCode error, std::uint64_t stamp) {
+    void on_first_stamp(const broker::CommitActivity& activity) {
+        const ErrorCode error = error_of(activity);
+        const std::uint64_t stamp = activity.stamp;
         const bool is_quiet = error == ErrorCode::kNone;
         if (!is_quiet && error != ErrorCode::kConcurrentTransactions) return finish(error);
         if (is_quiet && stamp_ == stamp) return read_groups();
@@ -117,8 +123,9 @@ private:
         context_.loop.post(resume(&StandbyCut::read_ends));
     }
 
-    void on_last_stamp(ErrorCode error, std::uint64_t stamp) {
-        finish(error == ErrorCode::kNone && stamp_ != stamp ? ErrorCode::kConcurrentTransactions
+    void on_last_stamp(const broker::CommitActivity& activity) {
+        const ErrorCode error = error_of(activity);
+        finish(error == ErrorCode::kNone && stamp_ != activity.stamp ? ErrorCode::kConcurrentTransactions
                                                             : error);
     }
 

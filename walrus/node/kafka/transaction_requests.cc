@@ -31,7 +31,8 @@ ErrorCode check_transactor(const Context& context, const Asker& asker, const std
                            Operation operation = Operation::kWrite) {
     if (!asker.may(operation, Resource::kTransaction, name))
         return ErrorCode::kTransactionalIdAuthorizationFailed;
-    return context.broker.transactions() == nullptr ? ErrorCode::kCoordinatorNotAvailable
+    if (context.broker.transactions() == nullptr) return ErrorCode::kCoordinatorNotAvailable;
+    return context.broker.group_router().has_logs() ? context.broker.transactions()->ownership(name)
                                                     : context.groups.controller_refusal();
 }
 
@@ -128,9 +129,9 @@ void hold_commits(const Context& context, const ListTransactionsRequest& request
     std::optional<std::uint64_t> hold_ms;
     if (call.asker.may(Operation::kAlter, Resource::kCluster)) hold_ms = holds ? kHoldMs : 0;
     transactions->hold_commits(
-        hold_ms, [call = share(std::move(call))](ErrorCode error, std::uint64_t stamp) {
-            call->answer(ListTransactionsResponse{.error = error,
-                                                  .unknown_states = {std::to_string(stamp)}});
+        hold_ms, [call = share(std::move(call))](const broker::CommitActivity& activity) {
+            call->answer(ListTransactionsResponse{.error = activity.error,
+                                                  .unknown_states = {std::to_string(activity.stamp)}});
         });
 }
 
@@ -239,9 +240,7 @@ public:
             return call_.answer(
                 ListTransactionsResponse{.error = ErrorCode::kInvalidRegularExpression});
         const broker::TransactionCoordinator& coordinator = *context_.broker.transactions();
-        const auto names = only_unfinished_
-                               ? coordinator.unfinished_names_after(after, kRequestSliceIds)
-                               : coordinator.names_after(after, kRequestSliceIds);
+        const auto names = coordinator.names_after(after, kRequestSliceIds, only_unfinished_);
         std::vector<ListedTransaction> slice;
         for (const std::string& name : names) add_if_matching(name, slice);
         listed_.append(call_, slice);
@@ -462,7 +461,10 @@ void handle(const Context& context, ListTransactionsRequest request, Call call) 
         return hold_commits(context, request, std::move(call));
     if (request.states.size() == 1 && request.states[0] == kTakeCut)
         return take_standby_cut(context, request, std::move(call));
-    const ErrorCode error = context.groups.controller_refusal();
+    ErrorCode error = context.groups.listing_refusal();
+    if (error == ErrorCode::kNone && context.broker.transactions() != nullptr &&
+        !context.broker.transactions()->knows_all_ids())
+        error = ErrorCode::kCoordinatorLoadInProgress;
     if (error == ErrorCode::kNotCoordinator || context.broker.transactions() == nullptr)
         return call.answer(ListTransactionsResponse{
             .unknown_states = unknown_states({request.states.begin(), request.states.end()})});

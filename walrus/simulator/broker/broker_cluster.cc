@@ -4,6 +4,7 @@
 
 #include "walrus/cluster/metadata/group_logs.h"
 #include "walrus/simulator/broker/client_connection.h"
+#include "walrus/broker/notes.h"
 
 namespace walrus::broker_sim {
 namespace {
@@ -144,7 +145,8 @@ BrokerHost* BrokerCluster::coordinator(const std::string& group) {
         // A group without a log has no offsets, and any broker says so.
         const cluster::ClusterState& state = found->member().state();
         if (state.applied_index() == newest_index_ && !state.find_topic(log_name_of(group)) &&
-            !state.data().group_index.groups().contains(group))
+            !state.data().group_index.groups().contains(group) &&
+            state.note(broker::transaction_note(group)).version == 0)
             return found;
         found = nullptr;
     }

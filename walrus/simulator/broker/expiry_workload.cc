@@ -174,7 +174,7 @@ private:
     }
 
     std::optional<bool> exists() override {
-        BrokerHost* const host = ready_controller();
+        BrokerHost* const host = cluster().coordinator(name_);
         if (host == nullptr) return std::nullopt;
         return host->broker().transactions()->describe(name_).has_value();
     }

@@ -26,12 +26,13 @@ struct KnownBug {
     std::uint64_t first_seed = 1;  // A seed that has shown a rare bug saves time.
 };
 
-constexpr std::array<KnownBug, 26> kKnownBugs = {{
+constexpr std::array<KnownBug, 27> kKnownBugs = {{
     {Mutant::kOldEpochAccepted, "OldEpochAccepted", kTransactions, "zombie-not-fenced"},
     {Mutant::kAbortCommitsOffsets, "AbortCommitsOffsets", kTransactions, "atomicity"},
     {Mutant::kAbortWritesCommitMarker, "AbortWritesCommitMarker", kTransactions, "dirty-read"},
     {Mutant::kReadsPastStableOffset, "ReadsPastStableOffset", kTransactions, "dirty-read"},
     {Mutant::kTimeoutNeverAborts, "TimeoutNeverAborts", kTransactions, "no-progress"},
+    {Mutant::kMarkerEndsAnyTransaction, "MarkerEndsAnyTransaction", kTransactions, ""},
     {Mutant::kCommitNotChecked, "CommitNotChecked", kGroups, "stale-commit"},
     {Mutant::kAssignsBeforeRevocation, "AssignsBeforeRevocation", kGroups, "two-owners"},
     {Mutant::kLatestValueRemoved, "LatestValueRemoved", kCompaction, "record-lost"},

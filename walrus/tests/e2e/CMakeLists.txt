@@ -105,6 +105,7 @@ set(programs
   ../upgrade/released_version8_test
   ../upgrade/released_version9_test
   ../upgrade/released_coordinator_test
+  ../upgrade/released_logged_transactions_test
   ../upgrade/released_groups_test
   ../upgrade/released_standby_test
   ../upgrade/rolling_upgrade_test

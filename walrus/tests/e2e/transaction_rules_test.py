@@ -38,7 +38,7 @@ class Client:
                 if group and api != "AddOffsetsToTxn":
                     address = wire.coordinator(group)
                 else:
-                    address = wire.transaction_coordinator()
+                    address = wire.transaction_coordinator(self.name)
             if not address:
                 return None
             try:
@@ -143,8 +143,8 @@ class Rules:
         self.assertEqual(busy.add_group("g"), 0)
 
         def listed(*states):
-            response = idle.ask("ListTransactions", 0, StateFilters=states)[1]
-            return [p.name in values_of(response, "TransactionalId") for p in (idle, busy)]
+            return [p.name in values_of(p.ask("ListTransactions", 0, StateFilters=states)[1],
+                                        "TransactionalId") for p in (idle, busy)]
         self.assertEqual(listed(), [True, True])
         self.assertEqual(listed("Ongoing"), [False, True])
         self.assertEqual(listed("Empty", "PrepareCommit"), [True, False])
@@ -210,7 +210,7 @@ class Rules:
         """Returns a producer in its second transaction, its first connection and its commit."""
         topic, producer = self.topic(), Producer(self)
         with Wire(self.servers[0].kafka) as wire:
-            old = self.enterContext(Wire(wire.transaction_coordinator()))
+            old = self.enterContext(Wire(wire.transaction_coordinator(producer.name)))
         self.assertEqual(producer.add_partition(topic), 0)
         self.assertEqual(producer.end(), 0)
         self.assertEqual(producer.add_partition(topic), 0)

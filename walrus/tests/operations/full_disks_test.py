@@ -23,7 +23,7 @@ from confluent_kafka import Consumer, Producer, TopicPartition
 
 from lib.cluster import Cluster
 from lib.kafka_wire import Wire, batch
-from lib.partition_requests import delete_records, fetch_batches
+from lib.partition_requests import alter_configs, delete_records, fetch_batches
 from lib.record_batches import batch_at
 from lib.share_client import ACCEPT, Group, Member
 from lib.waiting import PATIENCE_S, until
@@ -38,6 +38,7 @@ DISK_BYTES = 20 * FILE_BYTES
 FLAGS = (f"--wal-file-bytes={FILE_BYTES}", "--ring-size-bytes=4MiB",
          "--retention-check-interval-ms=500", *os.environ.get("WALRUS_FULL_DISK_FLAGS", "").split())
 KAFKA_STORAGE_ERROR = 56
+GROUP_RESOURCE = 32
 LARGE, SMALL = batch(bytes(100_000)), batch(b"small")
 
 
@@ -308,17 +309,10 @@ class FullDisks(unittest.TestCase):
         self.fill(kept + deleted)
         take_last_byte(self.disks[0])
         with Wire(self.servers[0].kafka) as client:
-            started = client.ask("InitProducerId", 1, TransactionalId="writer",
-                                 TransactionTimeoutMs=900_000)
-            who = {name: started[name] for name in ("ProducerId", "ProducerEpoch")}
-            # Each request stores the whole transaction again, with all of its groups.
-            groups = written_bytes = 0
-            while written_bytes < 5 * FILE_BYTES:
-                groups += 1
-                written_bytes += 1000 * groups
-                response = client.ask("AddOffsetsToTxn", 0, TransactionalId="writer",
-                                      GroupId=f"{groups:01000}", **who)
-                self.assertEqual(response["ErrorCode"], 0)
+            # Each request stores the group's id again.
+            for number in range(5 * FILE_BYTES // 1000):
+                timeout = {"consumer.session.timeout.ms": str(45_000 + number % 2)}
+                self.assertEqual(alter_configs(client, 1000 * "g", timeout, GROUP_RESOURCE), 0)
         self.cli("topics", "delete", "--yes", deleted[0])
         self.expect_writes(kept, "deleting a topic without free space")
         self.expect_records(kept)

@@ -1,6 +1,7 @@
 """Remedies for capacity limits, memory and open files."""
 
 import contextlib
+import itertools
 import resource
 import subprocess
 
@@ -9,6 +10,7 @@ from lib import share_client
 from lib.client_crowd import Crowd, fetch_all
 from lib.group_member import MEMBER_ID_REQUIRED, Member
 from lib.kafka_wire import Wire
+from lib.peer_bytes import crc32c
 from lib.waiting import until
 from remedy_case import KAFKA_STORAGE_ERROR, RemedyCase, main, records
 
@@ -160,9 +162,17 @@ class Capacity(RemedyCase):
         first.acquire(1)
         second.acquire(1)
 
-    def init_transactions(self, transactional_id, timeout_ms=1000, error=0):
+    def init_transactions(self, prefix, timeout_ms=1000, error=0):
+        """The limit applies to each broker, so all ids belong to the first coordinator log."""
+        names = (f"{prefix}{number}" for number in itertools.count())
+        transactional_id = next(name for name in names if crc32c(name.encode()) % 64 == 0)
+
         def attempt():
-            with Wire(self.cluster.controller().kafka) as client:
+            with Wire(self.cluster.first.kafka) as client:
+                address = client.transaction_coordinator(transactional_id)
+            if not address:
+                return False
+            with Wire(address) as client:
                 return client.ask("InitProducerId", 0, TransactionalId=transactional_id,
                                   TransactionTimeoutMs=timeout_ms)["ErrorCode"] == error
         eventually(f"the error code {error}", attempt)
@@ -181,8 +191,8 @@ class Capacity(RemedyCase):
         self.expect_alert("WalrusTransactionalIdLimit")
         cluster.roll(transactional_id_expiration_ms=1000)
         self.expect_no_alert("WalrusTransactionalIdLimit")
-        until("the space of the ids", lambda: cluster.first.metric(
-            'walrus_limit_used{limit="transaction_metadata_bytes"}') < 50)
+        until("the space of the ids", lambda: all(broker.metric(
+            'walrus_limit_used{limit="transaction_metadata_bytes"}') < 50 for broker in cluster))
 
 
 @contextlib.contextmanager

@@ -38,25 +38,16 @@ void respond_from_log(MainCore& core, std::uint32_t log, Read read, const CallRe
 
 void join_transaction(MainCore& core, const JoinTransactionCall& call,
                       std::function<void(ErrorCode, const TransactionSerial&)> done) {
-    // After this error, a producer repeats its request at the same group coordinator.
-    static constexpr ErrorCode kRetry = ErrorCode::kCoordinatorLoadInProgress;
-    if (core.is_closed || core.member->controller() == cluster::kNobody) return done(kRetry, {});
-    auto on_response = [&core, alive = std::weak_ptr(core.alive), producer = call.producer,
-                        done = std::move(done)](const Result<std::string>& bytes) {
-        const auto answer = bytes ? decode_join_transaction_answer(*bytes) : bytes.error();
-        if (!answer || alive.expired()) return done(kRetry, {});
-        const auto error = static_cast<ErrorCode>(answer->error_code);
-        if (error != ErrorCode::kNone)
-            return done(error == ErrorCode::kNotCoordinator ? kRetry : error, {});
-        const TransactionSerial serial{producer, answer->began};
-        await_metadata(
-            core, [&core, serial] { return core.state().applied_index() >= serial.began; },
-            [serial, done](const Status& status) {
-                done(status ? ErrorCode::kNone : kRetry, serial);
-            });
+    constexpr std::uint64_t kFailoverMs = 1'000;
+    const auto on_answer = [producer = call.producer,
+                            done = std::move(done)](const JoinTransactionAnswer& answer) {
+        const auto error = static_cast<ErrorCode>(answer.error_code);
+        // After this error, a producer repeats its request at the same group coordinator.
+        done(error == ErrorCode::kNotCoordinator ? ErrorCode::kCoordinatorLoadInProgress : error,
+             {producer, answer.began});
     };
-    core.member->call(core.member->controller(), encode_call(call), core.options.call_timeout_ms,
-                      std::move(on_response));
+    call_log_leader(core, cluster::coordinator_log_number(call.transactional_id), encode_call(call),
+                    decode_join_transaction_answer, core.loop.now_ms() + kFailoverMs, on_answer);
 }
 
 void serve(MainCore& core, const JoinTransactionCall& call, const CallResponder& respond) {

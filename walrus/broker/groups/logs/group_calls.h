@@ -11,16 +11,14 @@
 #include "walrus/broker/core.h"
 #include "walrus/broker/groups/logs/group_entries.h"
 #include "walrus/broker/transactions/transaction_types.h"
+#include "walrus/broker/coordinator/log_calls.h"
 
 namespace walrus::broker {
-
-using CallResponder = std::function<void(std::string)>;
 
 // --- transactions ---
 
 // Asks the transaction coordinator whether the producer's open transaction has the group, after
-// adding the group if `call` says so.  `done` receives the transaction's serial once this
-// broker's metadata has the transaction.
+// adding the group if `call` says so.  `done` receives the transaction's serial.
 void join_transaction(MainCore& core, const JoinTransactionCall& call,
                       std::function<void(ErrorCode, const TransactionSerial&)> done);
 // Retries until the group's log has ended the transaction's pending offsets.  It stops silently

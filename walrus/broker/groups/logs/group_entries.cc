@@ -237,6 +237,12 @@ void append_to_image(CoordinatorState& log, std::string_view group, std::string 
     if (end > 0) log.put(with_key_number(prefix, end), std::move(bytes));
 }
 
+bool has_pending_transaction(const CoordinatorState& log, std::string_view group,
+                             const TransactionSerial& transaction) {
+    return log.entries().contains(
+        with_serial(group_prefix(GroupEntryKind::kTransaction, group), transaction));
+}
+
 std::string read_image(const CoordinatorState& log, std::string_view group) {
     std::string image;
     for (const auto& [key, part] : log.committed(group_prefix(GroupEntryKind::kImage, group)))

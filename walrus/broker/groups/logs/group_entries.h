@@ -31,7 +31,7 @@ inline constexpr const char* kPendingImportedKey = "m";
 // Names one transaction of a producer.
 struct TransactionSerial {
     cluster::ProducerId producer = 0;
-    cluster::Index began = 0;  // The version of the transaction's entry in OpenTransactionIndex.
+    std::uint64_t began = 0;  // It is Transaction::serial.
 
     bool operator==(const TransactionSerial&) const = default;
 };
@@ -90,6 +90,9 @@ void append_to_image(CoordinatorState& log, std::string_view group, std::string 
 
 // --- reading the committed state ---
 
+// Returns true if the transaction has added offsets to the group, and has stored no marker.
+bool has_pending_transaction(const CoordinatorState& log, std::string_view group,
+                             const TransactionSerial& transaction);
 std::string read_image(const CoordinatorState& log, std::string_view group);
 // Returns the lowest committed or pending offset in each of these ascending partitions that has
 // one.  An offset that names no record counts as 0.

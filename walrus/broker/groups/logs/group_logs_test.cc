@@ -5,6 +5,7 @@
 
 #include "walrus/broker/groups/logs/offset_scan.h"
 #include "walrus/broker/testing/test_transactions.h"
+#include "walrus/broker/notes.h"
 
 namespace walrus::broker {
 namespace {
@@ -280,6 +281,19 @@ TEST_F(GroupLogsTest, TheOffsetsTopicShowsTheGroupsOfAllCoordinators) {
 
 // --- walrus.reclaim.read ---
 
+TEST(GrowingCluster, HasReplicatedItsOffsetsWhenItHasThreeVoters) {
+    World world(testing::test_seed());
+    world.make(1);
+    ASSERT_TRUE(world.create(1, {.name = "a"}));
+    for (int i = 0; i < 20; ++i) ASSERT_TRUE(world.commit(std::to_string(i), "a", 5));
+    world.make(3);
+    world.kill(1);
+    for (int i = 0; i < 20; ++i) {
+        const std::string group = std::to_string(i);
+        EXPECT_EQ(world.offsets(group).committed(group, "a", 0).value().offset, Offset{5});
+    }
+}
+
 class ReadFloorsTest : public GroupLogsTest {
 protected:
     ReadFloorsTest() {
@@ -337,8 +351,8 @@ protected:
     GroupMoveTest() : GroupLogsTest(with_groups_in_metadata()) {}
 
     // Restarts the brokers with the default options, until one of them is the controller.
-    void start_move() {
-        world_.broker_options = {};
+    void start_move(ClusterBrokerOptions options = {}) {
+        world_.broker_options = std::move(options);
         const cluster::NodeId controller = world_.controller();
         for (const cluster::NodeId id : world_.running())
             if (id != controller) restart(id);
@@ -352,7 +366,8 @@ protected:
     }
     bool has_moved() {
         return metadata().group_index.offset_count() == 0 &&
-               world_[world_.controller()].notebook()->names("group").empty();
+               world_[world_.controller()].notebook()->names("group").empty() &&
+               world_[world_.controller()].notebook()->names("transaction").empty();
     }
 };
 
@@ -366,21 +381,28 @@ TEST_P(InterruptedGroupMove, KeepsOffsetsMembersAndOpenTransactions) {
     }
     std::vector<Transactor> open;
     for (int i = 0; i < 3; ++i) {
-        open.push_back(init(std::to_string(i)));
+        open.push_back(init("producer" + std::to_string(i)));
+        write(open.back(), "b", std::to_string(i));
         ASSERT_EQ(add_offsets(open.back(), std::to_string(i), {{"a", 0, {Offset{50}}}}, true),
                   ErrorCode::kNone);
     }
+    const Transactor idle = init("idle");
     ASSERT_NO_FATAL_FAILURE(start_move());
     world_.run_for(static_cast<std::uint64_t>(GetParam()));
     restart(static_cast<cluster::NodeId>(1 + (seed_ + GetParam()) % 3));
 
     EXPECT_EQ(world_.offsets("0").unstable("0"), (TransactionCoordinator::Places{{"a", 0}}));
     ASSERT_TRUE(world_.commit("2", "a", 60));
+    ASSERT_EQ(append("b", {"more"}, open[0]), AppendOutcome::kAppended);
+    EXPECT_EQ(committed("b"), Texts());
     ASSERT_EQ(end(open[0], true), ErrorCode::kNone);
     ASSERT_EQ(end(open[1], false), ErrorCode::kNone);
     ASSERT_EQ(end(open[2], true), ErrorCode::kNone);
     ASSERT_TRUE(world_.run_until([&] { return has_moved(); }));
     restart(world_.coordinator("2"));
+    write(idle, "b", "idle");
+    ASSERT_EQ(end(idle, true), ErrorCode::kNone);
+    EXPECT_EQ(committed("b"), (Texts{"0", "2", "more", "idle"}));
     for (int i = 0; i < 8; ++i) {
         const std::string group = std::to_string(i);
         EXPECT_EQ(offset_of(group, "a"), i == 0 ? 50 : i == 2 ? 60 : 10 + i);
@@ -390,6 +412,29 @@ TEST_P(InterruptedGroupMove, KeepsOffsetsMembersAndOpenTransactions) {
 }
 
 INSTANTIATE_TEST_SUITE_P(AfterMilliseconds, InterruptedGroupMove, ::testing::Range(0, 100, 7));
+
+TEST_F(GroupMoveTest, ManyIdsMoveAndLeaveNothingInTheMetadataWhenTheyExpire) {
+    constexpr std::uint64_t kIds = 20'000;
+    for (std::uint64_t first = 1; first <= kIds; first += 500) {
+        cluster::SetNotes command;
+        for (std::uint64_t i = first; i < first + 500; ++i) {
+            const Transaction idle{.producer = i, .epoch = 7, .began_ms = world_.loop().wall_ms()};
+            command.notes.push_back({transaction_note(std::to_string(i)), encode(idle)});
+            command.notes.push_back({producer_note(i), std::to_string(i)});
+        }
+        world_.member(world_.controller()).propose(command, [](const auto&) {});
+    }
+    world_.run_for(500);
+    ASSERT_NO_FATAL_FAILURE(start_move({.transactional_id_expiration_ms = 40'000}));
+    ASSERT_TRUE(world_.run_until([&] { return has_moved(); }));
+    std::uint64_t ids = 0;
+    for (const cluster::NodeId id : world_.running()) ids += world_[id].transactions()->stats().ids;
+    EXPECT_EQ(ids, kIds);
+    const Transactor who = init("17");
+    EXPECT_EQ(who.producer, 17);
+    EXPECT_EQ(who.epoch, 8);
+    EXPECT_TRUE(world_.run_until([&] { return metadata().transaction_notes_bytes == 0; }));
+}
 
 TEST_F(GroupMoveTest, BeforeTheMoveOffsetsAreUnstableWhileTheyAreOnTheirWay) {
     const Transactor who = init("p");

@@ -36,11 +36,16 @@ void add_logs_of(const auto& map, std::string_view prefix, LogSet& logs) {
             cluster::coordinator_log_number(std::string_view(at->first).substr(prefix.size())) - 1);
 }
 
+bool has_transactional_ids(const cluster::ClusterData& data) {
+    const auto first = data.notes.lower_bound(kTransactionNotes);
+    return first != data.notes.end() && first->first.starts_with(kTransactionNotes);
+}
+
 LogSet logs_needed_by(const cluster::ClusterData& data) {
     LogSet logs;
     add_logs_of(data.group_index.groups(), "", logs);
     for (const std::string_view prefix :
-         {kGroupNotes, kGroupOperationNotes, std::string_view(cluster::kShareGroupNotes)})
+         {kGroupNotes, kGroupOperationNotes, std::string_view(cluster::kShareGroupNotes), kTransactionNotes})
         add_logs_of(data.notes, prefix, logs);
     return logs;
 }
@@ -63,7 +68,7 @@ std::optional<std::string> GroupMover::next_waiting(std::string_view after) cons
 
 bool GroupMover::is_handover_imminent() const {
     return !core_.has_group_logs && core_.options.uses_group_logs &&
-           core_.state().has(cluster::Feature::kCoordinatorLogs) && !is_any_waiting();
+           core_.state().has(cluster::Feature::kCoordinatorLogs) && !is_any_waiting() && !has_transactional_ids(core_.state().data());
 }
 
 void GroupMover::prefer(std::string_view group) {
@@ -79,9 +84,9 @@ void GroupMover::wake() {
         return;
     }
     may_have_images_ = may_have_images_ && images_.group_after("");
-    bool has_work = is_any_waiting();
+    bool has_work = is_any_waiting() || has_transactional_ids(core_.state().data());
     if (!has_work && std::exchange(reports_end_, false))
-        log(LogLevel::kInfo, "all consumer groups have moved to the coordinator logs");
+        log(LogLevel::kInfo, "all consumer groups and transactional ids have moved to the coordinator logs");
     for (std::uint32_t log = 1; log <= cluster::kCoordinatorLogs && !has_work; ++log)
         has_work = core_.coordinators->state(log) != nullptr && !core_.log_offsets->is_ready(log);
     if (has_work) schedule(0);
@@ -106,7 +111,7 @@ void GroupMover::run() {
         return schedule(kMoverRetryMs);
     }
     for (std::uint32_t log = 1; log <= cluster::kCoordinatorLogs; ++log) import_pending(log);
-    if (!is_any_waiting()) return;
+    if (!is_any_waiting() && !has_transactional_ids(core_.state().data())) return;
     if (is_controller && core_.loop.now_ms() >= logs_due_ms_) {
         logs_due_ms_ = core_.loop.now_ms() + kMoverRetryMs;
         create_logs();
@@ -142,7 +147,7 @@ void GroupMover::hand_over() {
     if (std::exchange(is_handing_over_, true)) return;
     cluster::SetNotes command{
         {{cluster::kGroupLogsNote, "used", 0}, {kTransactionReignNote, reign.text, reign.version}}};
-    const bool has_groups = is_any_waiting();
+    const bool has_groups = is_any_waiting() || has_transactional_ids(core_.state().data());
     core_.member->propose(
         std::move(command), [this, alive = std::weak_ptr(core_.alive),
                              has_groups](const Result<cluster::CommandResult>& result) {
@@ -152,13 +157,14 @@ void GroupMover::hand_over() {
             reports_end_ = true;
             reached<"live groups move to coordinator logs">();
             log(LogLevel::kInfo,
-                "moving the consumer groups from the cluster metadata to the coordinator logs");
+                "moving the consumer groups and transactional ids from the cluster metadata to the coordinator logs");
         });
 }
 
 // --- on the leader of a log ---
 
 // A transaction cannot finish before the log has handled its marker, which is after this import.
+// The metadata keeps it until then.
 void GroupMover::import_pending(std::uint32_t log) {
     if (core_.coordinators->state(log) == nullptr || core_.log_offsets->is_ready(log) ||
         !importing_.insert(log).second)

@@ -12,7 +12,6 @@
 #include "walrus/broker/groups/group_types.h"
 #include "walrus/broker/groups/logs/group_mover.h"
 #include "walrus/broker/groups/logs/read_floors.h"
-#include "walrus/broker/transactions/open_transaction_index.h"
 #include "walrus/cluster/metadata/metadata_size.h"
 
 namespace walrus::broker {
@@ -256,6 +255,8 @@ std::vector<cluster::TopicId> LogOffsets::pending_partitions(std::string_view gr
     if (log == nullptr) return partitions;
     for (const auto& [key, value] : log->committed(group_prefix(GroupEntryKind::kPending, group)))
         if (!is_obsolete(key)) partitions.push_back(partition_of(key));
+    for (const auto& [key, value] : log->committed(group_prefix(GroupEntryKind::kTransaction, group)))
+        audit_.notice(std::string(group), transaction_of_key(key));
     // The member has passed the group's check, and may have been replaced since.
     const auto [first, end] = adding_.equal_range(group);
     for (auto at = first; at != end; ++at) partitions.append_range(at->second);
@@ -274,19 +275,13 @@ std::uint64_t LogOffsets::offset_count() const {
 
 // --- hooks ---
 
-// The leader that stored the offsets had applied the transaction's beginning, and so has this one.
-bool LogOffsets::has_finished(const TransactionSerial& transaction) const {
-    return OpenTransactionIndex::began(core_.state(), transaction.producer) != transaction.began;
-}
-
 bool LogOffsets::is_obsolete(std::string_view key) const {
     const auto kind = static_cast<GroupEntryKind>(key.front());
-    if (kind == GroupEntryKind::kTransaction) return has_finished(transaction_of_key(key));
+    if (kind == GroupEntryKind::kTransaction)
+        audit_.notice(group_of(group_prefix_of(key)), transaction_of_key(key));
     if (kind != GroupEntryKind::kOffset && kind != GroupEntryKind::kPending) return false;
     const cluster::TopicId partition = partition_of(key);
-    if (partition < core_.state().data().next_topic && core_.state().topic(partition) == nullptr)
-        return true;
-    return kind == GroupEntryKind::kPending && has_finished(transaction_of_key(key));
+    return partition < core_.state().data().next_topic && core_.state().topic(partition) == nullptr;
 }
 
 void LogOffsets::entry_changed(std::uint32_t log, std::string_view key, int growth) {

@@ -15,6 +15,7 @@
 #include "walrus/broker/core.h"
 #include "walrus/broker/groups/logs/group_entries.h"
 #include "walrus/net/seldom.h"
+#include "walrus/broker/groups/logs/pending_audit.h"
 
 namespace walrus::broker {
 
@@ -89,8 +90,6 @@ private:
     // Runs the operation on the group's log, if this broker coordinates the group.
     void submit(std::string_view group, std::function<void(CoordinatorState&)> operation,
                 StatusCallback done);
-    // Returns true if the transaction has finished, so that its pending offsets came too late.
-    bool has_finished(const TransactionSerial& transaction) const;
     // Fails with kResourceExhausted if the offsets would exceed the memory limit.
     Status check_memory(std::string_view group, const std::vector<PartitionOffset>& offsets);
     // Does the same for a change that adds `growth_bytes()`, which is called only near the limit.
@@ -114,6 +113,7 @@ private:
     std::multimap<std::string, std::vector<cluster::TopicId>, std::less<>> adding_;
     cluster::Index limit_index_ = 0;  // The applied index at which `limit_bytes_` was read.
     std::uint64_t limit_bytes_ = 0;
+    mutable PendingAudit audit_{core_};  // Reading pending offsets starts their audit.
     net::Seldom log_limiter_;
 };
 

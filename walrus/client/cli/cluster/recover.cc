@@ -119,7 +119,8 @@ Json recovery_json(const recovery::Report& report) {
             {"has_losses_in_checkpoints", report.has_losses_in_checkpoints},
             {"lowered_min_insync_partitions", report.lowered_min_in_sync},
             {"cleared_assignments", report.cleared_assignments},
-            {"aborted_transactions", report.aborted_transactions}};
+            {"aborted_transactions",
+ report.has_uncounted_transactions ? Json() : Json(report.aborted_transactions)}};
 }
 
 void print_recovery_ranges(const Context& context, const recovery::Report& report) {
@@ -138,6 +139,11 @@ void print_recovery_ranges(const Context& context, const recovery::Report& repor
         add(range,
             range.is_certain ? "lost: no surviving replica" : "may be lost, if any were written");
     table.print(context);
+    if (std::ranges::contains(report.losses, "@coordinator", &recovery::LostRange::topic))
+        print_line(
+            "The topic @coordinator has the committed offsets and the transactions. A group loses "
+            "all its offsets if its log has no surviving replica, so compare `walrus-cli groups "
+            "list` with your groups, and reset the missing ones before their consumers start.");
     if (!report.unverified.empty())
         print_line(
             "Cannot read the object store: {}. To verify those records, repeat the command with "
@@ -162,7 +168,7 @@ void print_recovery_report(const Context& context, const recovery::Report& repor
     print_line("brokers to remove:     {}", fmt::join(report.lost_brokers, ", "));
     print_line("partitions:            {}, with {} bytes of records kept", report.partitions,
                report.kept_bytes);
-    print_line("transactions to abort: {}", report.aborted_transactions);
+    print_line("transactions to abort: {}", report.has_uncounted_transactions ? "all that are open" : std::to_string(report.aborted_transactions));
     if (report.lowered_min_in_sync > 0)
         print_line(
             "min.insync.replicas:   {} for {} partitions until enough brokers have joined; a "

@@ -1,6 +1,6 @@
-// Decides which requests wait for their group coordinator before they are executed.
+// Decides which requests wait for their coordinator before they are executed.
 //
-// A coordinator log is created when a group first needs it, and is loaded after each change of its
+// A coordinator log is created when it is first needed, and is loaded after each change of its
 // leader.  Its leader's metadata can also be behind the controller's.  Clients of a healthy cluster
 // shall notice none of that.
 #pragma once
@@ -15,6 +15,13 @@
 #include "walrus/protocol/kafka/standby_messages.h"
 
 namespace walrus::node::kafka {
+
+// These go to the coordinator of their transactional id, which is found like that of a group.
+constexpr bool is_for_transaction_coordinator(wire::ApiKey key) {
+    using enum wire::ApiKey;
+    return key == kInitProducerId || key == kAddPartitionsToTxn || key == kAddOffsetsToTxn ||
+           key == kEndTxn || key == kDescribeTransactions;
+}
 
 constexpr bool needs_group_coordinator(wire::ApiKey key) {
     using enum wire::ApiKey;
@@ -37,12 +44,30 @@ constexpr bool needs_group_coordinator(wire::ApiKey key) {
         case kDescribeShareGroupOffsets:
         case kAlterShareGroupOffsets:
         case kDeleteShareGroupOffsets: return true;
-        default: return false;
+        default: return is_for_transaction_coordinator(key);
     }
 }
 
-// Calls `visit` with each group id of the request.  Fields of other versions give an empty id.
-void visit_groups(const auto& request, const auto& visit) {
+// Calls `visit` with each transactional id of such a request.
+void visit_transactional_ids(const auto& request, const auto& visit) {
+    if constexpr (requires { request.transactions; }) {
+        visit(request.transaction.transactional_id);
+        for (const auto& each : request.transactions) visit(each.transactional_id);
+    } else if constexpr (requires { request.transactional_ids; }) {
+        for (const std::string& each : request.transactional_ids) visit(each);
+    } else if constexpr (requires { request.transactional_id.has_value(); }) {
+        if (request.transactional_id) visit(*request.transactional_id);
+    } else {
+        visit(request.transactional_id);
+    }
+}
+
+// Calls `visit` with each id whose coordinator the request needs.  Fields of other versions give an
+// empty id.
+template <class Request>
+void visit_groups(const Request& request, const auto& visit) {
+    if constexpr (is_for_transaction_coordinator(Request::kKey))
+        return visit_transactional_ids(request, visit);
     const auto visit_all = [&](const auto& groups) {
         for (const auto& each : groups) {
             if constexpr (requires { each.group_id; })
@@ -52,7 +77,7 @@ void visit_groups(const auto& request, const auto& visit) {
         }
     };
     if constexpr (requires { request.key_type; }) {
-        if (request.key_type != 0) return;
+        if (request.key_type != 0 && request.key_type != 1) return;
         visit(request.key);
         visit_all(request.keys);
     }
@@ -64,8 +89,9 @@ void visit_groups(const auto& request, const auto& visit) {
 // Returns true if this broker does not know one of the partitions of these topics.
 bool has_unknown_partition(const broker::Broker& broker, const auto& topics) {
     return std::ranges::any_of(topics, [&](const auto& topic) {
-        const std::string* const name =
-            topic.name.empty() ? broker.topic_name(topic.id) : &topic.name;
+        const std::string* name = &topic.name;
+        if constexpr (requires { topic.id; })
+            if (name->empty()) name = broker.topic_name(topic.id);
         std::int32_t last = 0;
         for (const auto& partition : topic.partitions) {
             if constexpr (requires { partition.index; })
@@ -97,6 +123,9 @@ std::optional<broker::GroupRouter::Needs> coordinator_needs(broker::Broker& brok
         needs.needs_current_metadata =
             router.has_logs() &&
             (is_standby_commit(frame) || has_unknown_partition(broker, request.topics));
+    if constexpr (Request::kKey == wire::ApiKey::kAddPartitionsToTxn)
+        needs.needs_current_metadata =
+            router.has_logs() && has_unknown_partition(broker, request.transaction.topics);
     // A restored topic has its offsets from the moment at which it exists, and a topic that was
     // deleted and created again has none.
     if constexpr (Request::kKey == wire::ApiKey::kOffsetFetch)

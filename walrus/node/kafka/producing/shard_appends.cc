@@ -43,6 +43,9 @@ ErrorCode produce_error(const LoopService& service, const PendingAppend& append,
 ErrorCode check_order_and_producer(const LoopService& service, const PendingAppend& append) {
     const PendingProduce& pending = *append.request;
     if (append.stamp.is_transactional) {
+        if (!pending.request.transactional_id || pending.request.transactional_id->empty())
+            return ErrorCode::kInvalidProducerIdMapping;
+        // The metadata has only older producers.  The partition checks the others.
         const std::string owner =
             service.broker->transactional_id(append.route, append.stamp.producer);
         if (!owner.empty() && owner != pending.request.transactional_id)
@@ -80,7 +83,8 @@ void Produces::store(PendingAppend& append) {
         append.batch, keep,
         {.acks = pending.request.acks < 0 ? broker::Acks::kAll : broker::Acks::kLeader,
          .adds_partition = pending.version >= kFirstVersionThatAddsPartitions,
-         .checked = append.checked ? &*append.checked : nullptr},
+         .checked = append.checked ? &*append.checked : nullptr,
+         .transactional_id = pending.request.transactional_id.value_or("")},
         {&Produces::on_stored, &append});
 }
 

@@ -73,8 +73,8 @@ void TransactionChecker::check_restored(std::uint64_t offset, const TransactionF
 }
 
 bool TransactionChecker::has_ended() {
-    BrokerHost* const host = cluster_.controller();
-    if (host == nullptr || host->groups().controller_refusal() != ErrorCode::kNone) return false;
+    BrokerHost* const host = cluster_.coordinator(transactional_id_);
+    if (host == nullptr) return false;
     const auto described = host->broker().transactions()->describe(transactional_id_);
     return !described || !described->began_ms;
 }

@@ -1,13 +1,21 @@
-// Transactions at moments when the parts of a cluster disagree about their state.
+// Transactions in the metadata, at moments when the parts of a cluster disagree about their state.
 #include "walrus/broker/transactions/transaction_coordinator.h"
 #include "walrus/simulator/broker/scripted/test_scripted_cluster.h"
 
 namespace walrus::broker_sim {
 namespace {
 
+BrokerSettings with_transactions_in_metadata() {
+    BrokerSettings settings;
+    settings.machine.tuning.broker = [](auto& broker) { broker.uses_group_logs = false; };
+    return settings;
+}
+
 // The partition has one non-transactional record, and other() is its leader.
 class TransactionRaces : public ScriptedCluster {
 protected:
+    TransactionRaces() : ScriptedCluster(with_transactions_in_metadata()) {}
+
     void SetUp() override {
         ASSERT_NO_FATAL_FAILURE(ScriptedCluster::SetUp());
         ASSERT_TRUE(create_topic(3, "disk"));

@@ -135,9 +135,9 @@ class Wire:
         return next((addresses.get(each["LeaderId"]) for each in only(response, "Partitions")
                      if each["PartitionIndex"] == partition), None)
 
-    def transaction_coordinator(self) -> str | None:
-        """Returns the address of the broker that coordinates all transactions, or None."""
-        return self.coordinator("any", key_type=1)
+    def transaction_coordinator(self, transactional_id: str) -> str | None:
+        """Returns the address of the id's coordinator, or None if it has none."""
+        return self.coordinator(transactional_id, key_type=1)
 
     def coordinator(self, group: str, key_type: int = 0) -> str | None:
         """Returns the address of the group's coordinator, or None if it has none."""
