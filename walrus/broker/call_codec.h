@@ -14,10 +14,10 @@
 #include <vector>
 
 #include "walrus/base/result.h"
+#include "walrus/broker/transactions/transaction.h"
 #include "walrus/broker/types.h"
 #include "walrus/cluster/member/member.h"
 #include "walrus/records/batch.h"
-#include "walrus/broker/transactions/transaction.h"
 
 namespace walrus::broker {
 
@@ -234,10 +234,11 @@ struct CommitHoldCall {
     bool operator==(const CommitHoldCall&) const = default;
 };
 
-using Call = std::variant<AppendCall, GetCall, ReadCall, MarkCall, AddPartitionsCall,
-                          HighWatermarksCall, CutCall, UploadCall, MarkersCall, QuorumCall,
-                          PartitionEndsCall, ShareStatesCall, TrafficCall, JoinTransactionCall,
-                          GroupMarkerCall, OffsetPageCall, SlowestOffsetsCall, DecidedMarkersCall, TransactionStateCall, CommitHoldCall>;
+using Call =
+    std::variant<AppendCall, GetCall, ReadCall, MarkCall, AddPartitionsCall, HighWatermarksCall,
+                 CutCall, UploadCall, MarkersCall, QuorumCall, PartitionEndsCall, ShareStatesCall,
+                 TrafficCall, JoinTransactionCall, GroupMarkerCall, OffsetPageCall,
+                 SlowestOffsetsCall, DecidedMarkersCall, TransactionStateCall, CommitHoldCall>;
 
 struct AppendAnswer {
     AppendOutcome outcome = AppendOutcome::kFailed;
@@ -304,8 +305,10 @@ struct TransactionStateAnswer {
     // Returns false if the coordinator could not be asked, or could not store the change.
     bool is_conclusive() const {
         const auto error = static_cast<ErrorCode>(error_code);
-        return error != ErrorCode::kNotCoordinator && error != ErrorCode::kInvalidCommitOffsetSize &&
-               error != ErrorCode::kCoordinatorLoadInProgress && error != ErrorCode::kCoordinatorNotAvailable;
+        return error != ErrorCode::kNotCoordinator &&
+               error != ErrorCode::kInvalidCommitOffsetSize &&
+               error != ErrorCode::kCoordinatorLoadInProgress &&
+               error != ErrorCode::kCoordinatorNotAvailable;
     }
 };
 struct CommitHoldAnswer {

@@ -61,7 +61,8 @@ TEST(CallCodec, TheCallsOfTransactionsHaveTheseBytes) {
         EXPECT_EQ(to_hex(encode_call(call)), hex);
         EXPECT_EQ(decode_call(encode_call(call)).value(), call);
     }
-    EXPECT_EQ(to_hex(encode_answer(TransactionStateAnswer{0, "p", 2, TransactionState::kOngoing, 3, {9}})),
+    EXPECT_EQ(to_hex(encode_answer(
+                  TransactionStateAnswer{0, "p", 2, TransactionState::kOngoing, 3, {9}})),
               "010d000001000000700200010300000000000000" + partitions);
     EXPECT_EQ(to_hex(encode_answer(CommitHoldAnswer{51, 4, {{{9}, {"g"}}}})),
               "010e3300040000000000000001000000" + partitions + "010000000100000067");

@@ -10,9 +10,9 @@
 #include "walrus/broker/remote/remote_storage.h"
 #include "walrus/broker/share/state_service.h"
 #include "walrus/broker/transactions/implicit_adds.h"
+#include "walrus/broker/transactions/logs/transaction_calls.h"
 #include "walrus/broker/transactions/markers.h"
 #include "walrus/records/batch_check.h"
-#include "walrus/broker/transactions/logs/transaction_calls.h"
 
 namespace walrus::broker {
 namespace {

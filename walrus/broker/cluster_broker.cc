@@ -19,13 +19,13 @@
 #include "walrus/broker/share/state_service.h"
 #include "walrus/broker/topics/topic_admin.h"
 #include "walrus/broker/topics/topic_names.h"
+#include "walrus/broker/transactions/logs/logged_transactions.h"
 #include "walrus/cluster/metadata/group_logs.h"
 #include "walrus/cluster/metadata/racks.h"
 #include "walrus/cluster/metadata/share_state.h"
 #include "walrus/cluster/metadata/topics/partition_config.h"
 #include "walrus/records/batch_check.h"
 #include "walrus/records/record_batch.h"
-#include "walrus/broker/transactions/logs/logged_transactions.h"
 
 namespace walrus::broker {
 
@@ -123,9 +123,11 @@ CoordinatorHooks ClusterBroker::coordinator_hooks() {
                                : log_offsets_->is_obsolete(key);
                 },
             .leadership_changed = [this](std::uint32_t log) { offsets_.leadership_changed(log); },
-            .entry_changed = [this](std::uint32_t log, std::string_view key,
-                                    int growth) { log_offsets_->entry_changed(log, key, growth);
- logged_transactions_->entry_changed(log, key, growth); },
+            .entry_changed =
+                [this](std::uint32_t log, std::string_view key, int growth) {
+                    log_offsets_->entry_changed(log, key, growth);
+                    logged_transactions_->entry_changed(log, key, growth);
+                },
             .loaded =
                 [this](std::uint32_t log) {
                     if (core_.has_group_logs) share_groups_->coordinator().forget_members(log);

@@ -21,8 +21,8 @@
 #include "walrus/cluster/member/jobs.h"
 #include "walrus/cluster/member/member.h"
 #include "walrus/cluster/metadata/coordinator_logs.h"
-#include "walrus/net/loop.h"
 #include "walrus/cluster/metadata/group_logs.h"
+#include "walrus/net/loop.h"
 
 namespace walrus::broker {
 
@@ -100,8 +100,9 @@ struct Core {
     // Returns true if the main loop has applied the handover to the coordinator logs.  If it is
     // false, all that was read from the metadata before the call is from before the handover.
     bool has_coordinator_logs() {
-        has_seen_logs = has_seen_logs ||
-                        (!is_closed && member->lock_notes().note(cluster::kGroupLogsNote).version != 0);
+        has_seen_logs =
+            has_seen_logs ||
+            (!is_closed && member->lock_notes().note(cluster::kGroupLogsNote).version != 0);
         return has_seen_logs;
     }
 

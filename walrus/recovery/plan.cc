@@ -14,12 +14,12 @@
 #include "walrus/cluster/member/min_in_sync_restorer.h"
 #include "walrus/cluster/member/voter_selection.h"
 #include "walrus/cluster/metadata/coordinator_logs.h"
+#include "walrus/cluster/metadata/group_logs.h"
 #include "walrus/cluster/metadata/racks.h"
 #include "walrus/cluster/metadata/reassignment.h"
 #include "walrus/cluster/metadata/removed_brokers.h"
 #include "walrus/cluster/metadata/snapshot_codec.h"
 #include "walrus/records/chain_hash.h"
-#include "walrus/cluster/metadata/group_logs.h"
 
 namespace walrus::recovery {
 namespace {

@@ -33,11 +33,9 @@ void call_log_leader(MainCore& core, std::uint32_t log, std::string request,
         if (core.is_closed || core.loop.now_ms() >= deadline_ms ||
             core.coordinators->is_offline(log))
             return done(Answer{.error_code = kNotCoordinator});
-        core.later(
-            [&core, log, request, decode, deadline_ms, done] {
-                call_log_leader(core, log, request, decode, deadline_ms, done);
-            },
-            kRetryMs);
+        core.later([&core, log, request, decode, deadline_ms,
+                    done] { call_log_leader(core, log, request, decode, deadline_ms, done); },
+                   kRetryMs);
     };
     const cluster::NodeId leader = core.coordinators->find_leader(log);
     if (leader == cluster::kNobody) return on_response(Error{Errc::kNotLeader, "no leader"});

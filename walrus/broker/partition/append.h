@@ -5,9 +5,9 @@
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <vector>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "walrus/base/ticket_table.h"
 #include "walrus/broker/broker.h"
@@ -29,10 +29,10 @@ struct PendingAppend {
     std::int64_t append_time_ms = -1;            // It is -1 if the records keep their timestamps.
     cluster::NodeId sent_to = cluster::kNobody;  // The broker that it was forwarded to.
     bool has_asked_coordinator = false;
-    std::string transactional_id = {};  // See AppendOptions.
-    std::uint64_t serial = 0;           // Only a marker of a coordinator log has one.
+    std::string transactional_id = {};            // See AppendOptions.
+    std::uint64_t serial = 0;                     // Only a marker of a coordinator log has one.
     std::optional<AppendOutcome> rejection = {};  // The coordinator has rejected the batch.
-    bool keeps_codec = false;  // Its recompression has failed.
+    bool keeps_codec = false;                     // Its recompression has failed.
 };
 
 using PendingAppends = std::map<std::uint64_t, PendingAppend>;  // By number.

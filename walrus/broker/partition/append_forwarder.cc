@@ -37,9 +37,8 @@ void AppendForwarder::redirect(const cluster::Topic* found, PendingAppend&& appe
                                const Error& error) {
     const bool elsewhere = error.code == Errc::kNotLeader;
     // The next leader would not know that this batch cannot be the first of its transaction.
-    const bool is_too_early =
-        append.has_asked_coordinator && append.batch.restarts_sequence &&
-        append.batch.producer.first_sequence != 0;
+    const bool is_too_early = append.has_asked_coordinator && append.batch.restarts_sequence &&
+                              append.batch.producer.first_sequence != 0;
     if (elsewhere && core_.leader_of(*found) != cluster::kNobody &&
         (core_.now_ns() - append.began_ns) / 1'000'000 >= kSlowForwardMs)
         forward_until_ms_ = 0;

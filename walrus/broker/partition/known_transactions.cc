@@ -61,7 +61,8 @@ bool KnownTransactions::admit_marker(const PendingAppend& append) {
 // --- asking ---
 
 void KnownTransactions::void_tickets(cluster::ProducerId producer) {
-    tickets_.erase(tickets_.lower_bound({producer, 0}), tickets_.upper_bound({producer, UINT64_MAX}));
+    tickets_.erase(tickets_.lower_bound({producer, 0}),
+                   tickets_.upper_bound({producer, UINT64_MAX}));
 }
 
 void KnownTransactions::ask(const TransactionQueries::Query& query, TransactionQueries::Done done) {
@@ -90,8 +91,9 @@ void KnownTransactions::on_answer(const Ticket& ticket, const TransactionStateAn
     if (!tickets_.contains(ticket) || !partition_.usable()) return conclude(false);
     if (fits({.producer = ticket.first, .serial = answer.serial})) return conclude(true);
     reached<"a leader asks about records that it has taken over">();
-    core_.member->confirm_read(partition_.place().topic,
-                               [conclude](const cluster::ReadDone& read) { conclude(read.confirmed); });
+    core_.member->confirm_read(partition_.place().topic, [conclude](const cluster::ReadDone& read) {
+        conclude(read.confirmed);
+    });
 }
 
 void KnownTransactions::adopt(cluster::ProducerId producer, const TransactionStateAnswer& answer) {

@@ -16,12 +16,12 @@
 
 #include "walrus/broker/broker.h"
 #include "walrus/broker/core.h"
+#include "walrus/broker/partition/known_transactions.h"
 #include "walrus/broker/partition/partition_appender.h"
 #include "walrus/broker/partition/partition_reader.h"
 #include "walrus/broker/partition/partition_transactions.h"
 #include "walrus/broker/partition/partition_watches.h"
 #include "walrus/broker/partition/shared_offsets.h"
-#include "walrus/broker/partition/known_transactions.h"
 
 namespace walrus::broker {
 

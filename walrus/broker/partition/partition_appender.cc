@@ -157,7 +157,8 @@ bool PartitionAppender::append_now(const cluster::Topic& found,
     return true;
 }
 
-void PartitionAppender::append_checked(cluster::Batch batch, AppendDone done, std::uint64_t serial) {
+void PartitionAppender::append_checked(cluster::Batch batch, AppendDone done,
+                                       std::uint64_t serial) {
     const cluster::Topic* const found = partition_.topic();
     if (const Status status = partition_.usable(found); !status)
         return done({.outcome = AppendOutcome::kFailed, .status = status.error()});
@@ -258,10 +259,10 @@ void PartitionAppender::on_appended(std::uint64_t ticket, const cluster::AppendD
 void PartitionAppender::complete(PendingAppend&& append, const AppendResult& result) {
     constexpr int kReadAttempts = 40;
     // Clients recover from an expired transactional id, but not from an invalid state.
-    const bool has_expired = result.outcome == AppendOutcome::kNotInTransaction &&
-                             append.is_from_client && !core_.is_closed &&
-                             transaction_of(*core_.member, append.batch.producer.id).producer == 0 &&
-                             !core_.has_coordinator_logs();
+    const bool has_expired =
+        result.outcome == AppendOutcome::kNotInTransaction && append.is_from_client &&
+        !core_.is_closed && transaction_of(*core_.member, append.batch.producer.id).producer == 0 &&
+        !core_.has_coordinator_logs();
     if (has_expired) return answer(append, {.outcome = AppendOutcome::kInvalidProducerIdMapping});
     const bool is_stored =
         result.outcome == AppendOutcome::kAppended || result.outcome == AppendOutcome::kDuplicate;

@@ -107,9 +107,9 @@ void PartitionTransactions::append_marker(const Marker& marker, AppendDone done)
     const ProducerStamp stamp{
         marker.producer, static_cast<std::uint16_t>(marker.epoch | ProducerStamp::kTransactional),
         commits ? ProducerStamp::kCommitMarker : ProducerStamp::kAbortMarker};
-    std::string batch = records::marker_batch(
-        static_cast<std::int64_t>(marker.producer), static_cast<std::int16_t>(marker.epoch), commits,
-        static_cast<std::int64_t>(core_.loop.wall_ms()));
+    std::string batch = records::marker_batch(static_cast<std::int64_t>(marker.producer),
+                                              static_cast<std::int16_t>(marker.epoch), commits,
+                                              static_cast<std::int64_t>(core_.loop.wall_ms()));
     partition_.appender_.append_checked(
         {.records = 1, .producer = stamp, .data = Payload(std::move(batch))}, std::move(done),
         marker.serial);

@@ -10,8 +10,8 @@
 #include <optional>
 #include <vector>
 
-#include "walrus/broker/partition/partition_appender.h"
 #include "walrus/broker/call_codec.h"
+#include "walrus/broker/partition/partition_appender.h"
 
 namespace walrus::broker {
 

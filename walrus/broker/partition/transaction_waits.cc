@@ -1,8 +1,8 @@
 #include "walrus/broker/partition/transaction_waits.h"
 
 #include <algorithm>
-#include <utility>
 #include <optional>
+#include <utility>
 
 #include "walrus/broker/partition/partition.h"
 #include "walrus/broker/transactions/implicit_adds.h"
@@ -70,7 +70,8 @@ void TransactionWaits::ask_coordinator(PendingAppend&& append) {
     const cluster::ProducerStamp stamp = append.batch.producer;
     const TransactionQueries::Query query{append.batch.restarts_sequence ? kAdd : kRead, stamp.id,
                                           stamp.bare_epoch(), append.transactional_id};
-    const bool is_late = (core_.now_ns() - append.began_ns) / 1'000'000 >= core_.options.patience_ms;
+    const bool is_late =
+        (core_.now_ns() - append.began_ns) / 1'000'000 >= core_.options.patience_ms;
     const std::uint64_t number = append.number;
     append.has_asked_coordinator = true;
     const std::uint64_t id = set_aside(std::move(append));
@@ -158,8 +159,9 @@ void TransactionWaits::end_wait(cluster::ProducerId producer, std::uint64_t id,
 
 void TransactionWaits::poll() {
     const auto is_admitted = [&](const PendingAppends::value_type& entry) {
-        return !core_.has_coordinator_logs() && appender_.partition().transactions().check(entry.second.batch.producer) ==
-               AppendOutcome::kAppended;
+        return !core_.has_coordinator_logs() &&
+               appender_.partition().transactions().check(entry.second.batch.producer) ==
+                   AppendOutcome::kAppended;
     };
     for (auto at = waits_.begin(); at != waits_.end();) {
         const cluster::ProducerId producer = at->first;

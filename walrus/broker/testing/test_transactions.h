@@ -3,13 +3,13 @@
 
 #include <gtest/gtest.h>
 
+#include "walrus/broker/coordinator/coordinator_state.h"
 #include "walrus/broker/partition/batch_cursor.h"
 #include "walrus/broker/testing/test_world.h"
 #include "walrus/broker/transactions/transaction_coordinator.h"
 #include "walrus/records/batch_check.h"
 #include "walrus/records/batch_copy.h"
 #include "walrus/testing/seed.h"
-#include "walrus/broker/coordinator/coordinator_state.h"
 
 namespace walrus::broker {
 

@@ -1,7 +1,7 @@
 #include "walrus/broker/transactions/forced_abort.h"
 
-#include <utility>
 #include <algorithm>
+#include <utility>
 
 #include "walrus/base/log.h"
 #include "walrus/broker/call_codec.h"

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <map>
 #include <mutex>
-#include <utility>
 #include <type_traits>
+#include <utility>
 
 #include "walrus/broker/outcomes.h"
 #include "walrus/broker/shards/shard_client.h"
@@ -56,7 +56,8 @@ private:
             if (topic == nullptr && id < core_.state().data().next_topic)
                 ++deleted;
             else
-                by_leader[topic == nullptr ? cluster::kNobody : core_.leader_of(*topic)].push_back(id);
+                by_leader[topic == nullptr ? cluster::kNobody : core_.leader_of(*topic)].push_back(
+                    id);
         }
         for (auto& [leader, led] : by_leader) {
             if (leader == cluster::kNobody)

@@ -23,7 +23,8 @@ void TransactionCoordinator::hold_commits(std::optional<std::uint64_t> hold_ms,
         if (core_.has_group_logs)
             return hold_commits_in_logs(core_, {.hold_ms = hold_ms, .lists_commits = lists_commits},
                                         done);
-        if (!is_coordinator() || stage_ == Stage::kLoading) return done({ErrorCode::kNotCoordinator});
+        if (!is_coordinator() || stage_ == Stage::kLoading)
+            return done({ErrorCode::kNotCoordinator});
         CommitActivity activity{
             committing_ > 0 ? ErrorCode::kConcurrentTransactions : ErrorCode::kNone,
             std::max(epoch_, last_commit_)};

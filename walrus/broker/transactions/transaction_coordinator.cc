@@ -12,9 +12,9 @@
 #include "walrus/broker/mutants.h"
 #include "walrus/broker/notes.h"
 #include "walrus/broker/outcomes.h"
+#include "walrus/broker/transactions/logs/logged_transactions.h"
 #include "walrus/broker/transactions/markers.h"
 #include "walrus/cluster/metadata/note_budget.h"
-#include "walrus/broker/transactions/logs/logged_transactions.h"
 
 namespace walrus::broker {
 namespace {

@@ -16,13 +16,13 @@
 
 #include "walrus/broker/cancel_scope.h"
 #include "walrus/broker/transactions/check_queue.h"
+#include "walrus/broker/transactions/commit_hold.h"
 #include "walrus/broker/transactions/open_transaction_index.h"
 #include "walrus/broker/transactions/pending_offsets.h"
 #include "walrus/broker/transactions/transaction.h"
+#include "walrus/broker/transactions/transaction_request.h"
 #include "walrus/broker/transactions/transactional_ids.h"
 #include "walrus/net/seldom.h"
-#include "walrus/broker/transactions/commit_hold.h"
-#include "walrus/broker/transactions/transaction_request.h"
 
 namespace walrus::broker {
 

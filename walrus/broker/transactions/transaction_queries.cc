@@ -38,16 +38,18 @@ void TransactionQueries::send(const Query& query) {
     Unsent unsent = std::move(unsent_.extract(query).mapped());
     const auto answered = std::make_shared<AnsweredQuery>(std::move(unsent.waiters));
     if (core_.is_closed) return resume_waiters(core_, answered, 0);
-    const TransactionStateCall call{query.action, query.producer, query.epoch,
+    const TransactionStateCall call{query.action,
+                                    query.producer,
+                                    query.epoch,
                                     query.transactional_id,
                                     {unsent.partitions.begin(), unsent.partitions.end()}};
-    core_.member->call(core_.self(), encode_call(call), 3 * core_.options.call_timeout_ms,
-                       [&core = core_, answered](const Result<std::string>& bytes) {
-                           if (auto answer = bytes ? decode_transaction_state_answer(*bytes)
-                                                   : bytes.error())
-                               answered->answer = *std::move(answer);
-                           resume_waiters(core, answered, 0);
-                       });
+    core_.member->call(
+        core_.self(), encode_call(call), 3 * core_.options.call_timeout_ms,
+        [&core = core_, answered](const Result<std::string>& bytes) {
+            if (auto answer = bytes ? decode_transaction_state_answer(*bytes) : bytes.error())
+                answered->answer = *std::move(answer);
+            resume_waiters(core, answered, 0);
+        });
 }
 
 }  // namespace walrus::broker

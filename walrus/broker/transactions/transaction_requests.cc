@@ -2,8 +2,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <utility>
 #include <memory>
+#include <utility>
 
 #include "walrus/base/log.h"
 #include "walrus/broker/core.h"

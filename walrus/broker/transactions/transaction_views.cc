@@ -1,10 +1,10 @@
 // What a TransactionCoordinator tells without changing anything.
+#include "walrus/broker/coordinator/coordinator_runtime.h"
 #include "walrus/broker/core.h"
 #include "walrus/broker/notes.h"
 #include "walrus/broker/topics/topic_names.h"
-#include "walrus/broker/transactions/transaction_coordinator.h"
 #include "walrus/broker/transactions/logs/logged_transactions.h"
-#include "walrus/broker/coordinator/coordinator_runtime.h"
+#include "walrus/broker/transactions/transaction_coordinator.h"
 
 namespace walrus::broker {
 namespace {
@@ -29,7 +29,8 @@ std::optional<TransactionCoordinator::Places> TransactionCoordinator::unstable(
 
 ErrorCode TransactionCoordinator::ownership(const std::string& name) const {
     if (core_.is_closed) return ErrorCode::kCoordinatorNotAvailable;
-    if (!core_.has_group_logs) return is_coordinator() ? ErrorCode::kNone : ErrorCode::kNotCoordinator;
+    if (!core_.has_group_logs)
+        return is_coordinator() ? ErrorCode::kNone : ErrorCode::kNotCoordinator;
     if (name.empty()) return ErrorCode::kNone;  // Every broker rejects it itself.
     const std::uint32_t log = cluster::coordinator_log_number(name);
     if (!core_.coordinators->leads(log)) return ErrorCode::kNotCoordinator;
@@ -69,7 +70,8 @@ std::vector<std::string> TransactionCoordinator::names_after(std::string_view af
 
 LoggedTransaction TransactionCoordinator::find(const std::string& name) const {
     if (core_.has_group_logs) return core_.logged_transactions->find(name);
-    return {find_transaction(core_.state(), name), core_.state().note(transaction_note(name)).version};
+    return {find_transaction(core_.state(), name),
+            core_.state().note(transaction_note(name)).version};
 }
 
 std::optional<TransactionDescription> TransactionCoordinator::describe(

@@ -2,6 +2,7 @@
 // to evict.  It holds 16 bytes per id and reads everything else from the metadata.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -11,7 +12,6 @@
 #include <string>
 #include <string_view>
 #include <vector>
-#include <algorithm>
 
 #include "walrus/cluster/metadata/cluster_state.h"
 

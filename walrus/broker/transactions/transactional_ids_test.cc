@@ -10,7 +10,10 @@ constexpr std::uint64_t kExpirationMs = 20'000;
 
 class EvictionTest : public TransactionalWorld {
 protected:
-    EvictionTest() : TransactionalWorld({.transactional_id_bytes = kLimitBytes, .uses_group_logs = false}) { make("a"); }
+    EvictionTest()
+        : TransactionalWorld({.transactional_id_bytes = kLimitBytes, .uses_group_logs = false}) {
+        make("a");
+    }
 
     void create_ids(int count) {
         for (int i = 0; i < count; ++i) init("id" + std::to_string(next_id_++));
@@ -116,7 +119,8 @@ class ExpirationTest : public TransactionalWorld {
 protected:
     ExpirationTest()
         : TransactionalWorld({.transaction_max_timeout_ms = 3'600'000,
-                              .transactional_id_expiration_ms = kExpirationMs, .uses_group_logs = false}) {
+                              .transactional_id_expiration_ms = kExpirationMs,
+                              .uses_group_logs = false}) {
         make("a");
     }
 };
@@ -176,7 +180,8 @@ TEST_F(ExpirationTest, ANewCoordinatorLoadsAndExpiresManyIdsInSlices) {
 
 class FullOfOpenTransactionsTest : public TransactionalWorld {
 protected:
-    FullOfOpenTransactionsTest() : TransactionalWorld({.transactional_id_bytes = kLimitBytes, .uses_group_logs = false}) {
+    FullOfOpenTransactionsTest()
+        : TransactionalWorld({.transactional_id_bytes = kLimitBytes, .uses_group_logs = false}) {
         make("a");
     }
 };
@@ -218,7 +223,9 @@ TEST(TransactionalIds, AnIdThatIsCreatedDuringLoadingIsCountedOnce) {
 
 class IdCountTest : public TransactionalWorld {
 protected:
-    IdCountTest() : TransactionalWorld({.max_transactional_ids = 3, .uses_group_logs = false}) { make("a"); }
+    IdCountTest() : TransactionalWorld({.max_transactional_ids = 3, .uses_group_logs = false}) {
+        make("a");
+    }
 };
 
 TEST_F(IdCountTest, OnlyAnIdBeyondTheLimitEvictsAndOpenTransactionsAreKept) {

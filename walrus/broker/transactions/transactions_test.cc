@@ -1,8 +1,8 @@
 #include "walrus/base/test_hex.h"
 #include "walrus/broker/notes.h"
 #include "walrus/broker/testing/test_transactions.h"
-#include "walrus/broker/transactions/transaction.h"
 #include "walrus/broker/transactions/logs/transaction_entries.h"
+#include "walrus/broker/transactions/transaction.h"
 
 namespace walrus::broker {
 namespace {
@@ -104,7 +104,8 @@ TEST_P(TransactionsTest, RecordsAndOffsetsCountTogetherWhenTheyCommit) {
 TEST_P(TransactionsTest, ACommitWaitsUntilItIsReleasedOrTheHoldRunsOut) {
     const auto stamp = [&](std::optional<std::uint64_t> hold_ms) {
         std::optional<std::uint64_t> told;
-        world_[world_.controller()].transactions()->hold_commits(hold_ms, [&](const CommitActivity& now) { told = now.stamp; });
+        world_[world_.controller()].transactions()->hold_commits(
+            hold_ms, [&](const CommitActivity& now) { told = now.stamp; });
         WALRUS_ASSERT(world_.run_until([&] { return told.has_value(); }));
         return *told;
     };

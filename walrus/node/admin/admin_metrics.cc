@@ -101,21 +101,23 @@ void add_transactions(broker::Broker& broker, Exposition& out) {
     if (broker.transactions() == nullptr) return;
     const broker::TransactionStats stats = broker.transactions()->stats();
     out.one("walrus_transactional_ids", kGauge,
-            "Number of transactional ids that this broker coordinates.",
-            stats.ids);
+            "Number of transactional ids that this broker coordinates.", stats.ids);
     out.one("walrus_transactional_ids_limit", kGauge,
-            "Maximum number of transactional ids that this broker coordinates (max_transactional_ids). At this "
+            "Maximum number of transactional ids that this broker coordinates "
+            "(max_transactional_ids). At this "
             "limit, the least recently used ids without an open transaction are evicted.",
             stats.id_limit);
     out.one("walrus_transactional_id_bytes", kGauge,
             "Size of the transactional ids that this broker coordinates, in bytes.",
             stats.id_bytes);
     out.one("walrus_transactional_id_limit_bytes", kGauge,
-            "Maximum size of the transactional ids that this broker coordinates, in bytes. Near this limit, the least "
+            "Maximum size of the transactional ids that this broker coordinates, in bytes. Near "
+            "this limit, the least "
             "recently used ids without an open transaction are evicted.",
             stats.id_limit_bytes);
     out.one("walrus_open_transactions", kGauge,
-            "Number of transactions that this broker coordinates and that are open or are being committed or aborted.",
+            "Number of transactions that this broker coordinates and that are open or are being "
+            "committed or aborted.",
             stats.open_transactions);
     out.one("walrus_transactional_id_evictions_total", kCounter,
             "Number of transactional ids that this broker deleted before their expiration to make "

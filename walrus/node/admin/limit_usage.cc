@@ -2,8 +2,11 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "walrus/broker/groups/groups.h"
 #include "walrus/broker/share/share_groups.h"
+#include "walrus/broker/transactions/transaction_coordinator.h"
 #include "walrus/cluster/metadata/metadata_size.h"
 #include "walrus/cluster/metadata/note_budget.h"
 #include "walrus/cluster/metadata/segment_list.h"
@@ -11,8 +14,6 @@
 #include "walrus/node/admin/admin_source.h"
 #include "walrus/node/admin/exposition.h"
 #include "walrus/raft/message.h"
-#include "walrus/broker/transactions/transaction_coordinator.h"
-#include <algorithm>
 
 namespace walrus::node {
 namespace {
@@ -46,8 +47,8 @@ std::vector<LimitUsage> cluster_limits(const AdminSource& source) {
          "delete the configs of unused groups"},
         {"share_group_metadata_bytes", shares.used_bytes, shares.limit_bytes / 4 * 3,
          "delete share groups"},
-        {"transaction_metadata_bytes", std::max(transactions.used_bytes, id_bytes), transactions.limit_bytes,
-         "lower transactional_id_expiration_ms"},
+        {"transaction_metadata_bytes", std::max(transactions.used_bytes, id_bytes),
+         transactions.limit_bytes, "lower transactional_id_expiration_ms"},
         {"security_metadata_bytes", source.guard->store()->used_bytes(),
          source.guard->store()->limit_bytes(),
          "delete users, ACLs or quotas, or use prefixed ACLs"},

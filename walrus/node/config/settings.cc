@@ -170,7 +170,8 @@ std::vector<Setting> broker_settings() {
         number<&C::max_metadata_bytes, 0, std::uint64_t{1} << 40>(
             "max_metadata_bytes",
             "Memory for the cluster's partitions, which every broker keeps, and for the "
-            "groups, committed offsets and transactional ids that a broker coordinates. The lowest value "
+            "groups, committed offsets and transactional ids that a broker coordinates. The lowest "
+            "value "
             "of all brokers applies. At the limit, new "
             "entries are rejected, while updates and deletions still work. 0 is five eighths of "
             "the memory that memory_budget leaves."),
@@ -344,7 +345,8 @@ std::vector<Setting> coordinator_settings() {
             "many milliseconds (Kafka: transactional.id.expiration.ms)."),
         number<&C::max_transactional_ids, 1, 10'000'000>(
             "max_transactional_ids",
-            "Maximum number of transactional IDs that one broker coordinates. At this limit, a new ID evicts "
+            "Maximum number of transactional IDs that one broker coordinates. At this limit, a new "
+            "ID evicts "
             "the least recently used IDs that have no open transaction."),
         number<&C::producer_id_expiration_ms, 1, kMaxInt32>(
             "producer_id_expiration_ms",

@@ -46,7 +46,8 @@ private:
     template <class... Arguments>
     std::function<void(Arguments...)> resume(void (StandbyCut::*step)(Arguments...)) {
         return [self = shared_from_this(), step](Arguments... arguments) {
-            if (!self->context_.alive.expired()) ((*self).*step)(std::forward<Arguments>(arguments)...);
+            if (!self->context_.alive.expired())
+                ((*self).*step)(std::forward<Arguments>(arguments)...);
         };
     }
 
@@ -125,8 +126,9 @@ private:
 
     void on_last_stamp(const broker::CommitActivity& activity) {
         const ErrorCode error = error_of(activity);
-        finish(error == ErrorCode::kNone && stamp_ != activity.stamp ? ErrorCode::kConcurrentTransactions
-                                                            : error);
+        finish(error == ErrorCode::kNone && stamp_ != activity.stamp
+                   ? ErrorCode::kConcurrentTransactions
+                   : error);
     }
 
     void release() {

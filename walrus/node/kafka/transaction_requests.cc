@@ -130,8 +130,8 @@ void hold_commits(const Context& context, const ListTransactionsRequest& request
     if (call.asker.may(Operation::kAlter, Resource::kCluster)) hold_ms = holds ? kHoldMs : 0;
     transactions->hold_commits(
         hold_ms, [call = share(std::move(call))](const broker::CommitActivity& activity) {
-            call->answer(ListTransactionsResponse{.error = activity.error,
-                                                  .unknown_states = {std::to_string(activity.stamp)}});
+            call->answer(ListTransactionsResponse{
+                .error = activity.error, .unknown_states = {std::to_string(activity.stamp)}});
         });
 }
 

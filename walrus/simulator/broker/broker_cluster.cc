@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
+#include "walrus/broker/notes.h"
 #include "walrus/cluster/metadata/group_logs.h"
 #include "walrus/simulator/broker/client_connection.h"
-#include "walrus/broker/notes.h"
 
 namespace walrus::broker_sim {
 namespace {

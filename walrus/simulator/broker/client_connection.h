@@ -35,7 +35,8 @@ struct AnyBroker {
 // and the others draw theirs.  It must not move or be destroyed while a request is pending.
 class ClientConnection {
 public:
-    // Connects to the coordinator of each request's first group or transactional id, or else to the controller.
+    // Connects to the coordinator of each request's first group or transactional id, or else to the
+    // controller.
     explicit ClientConnection(BrokerCluster& cluster) : cluster_(cluster) {}
     // Connects to the leader of a partition.
     ClientConnection(BrokerCluster& cluster, broker::TopicPartition partition)

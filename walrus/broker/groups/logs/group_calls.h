@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "walrus/broker/call_codec.h"
+#include "walrus/broker/coordinator/log_calls.h"
 #include "walrus/broker/core.h"
 #include "walrus/broker/groups/logs/group_entries.h"
 #include "walrus/broker/transactions/transaction_types.h"
-#include "walrus/broker/coordinator/log_calls.h"
 
 namespace walrus::broker {
 

@@ -4,8 +4,8 @@
 #include <gtest/gtest.h>
 
 #include "walrus/broker/groups/logs/offset_scan.h"
-#include "walrus/broker/testing/test_transactions.h"
 #include "walrus/broker/notes.h"
+#include "walrus/broker/testing/test_transactions.h"
 
 namespace walrus::broker {
 namespace {

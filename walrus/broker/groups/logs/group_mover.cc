@@ -45,7 +45,8 @@ LogSet logs_needed_by(const cluster::ClusterData& data) {
     LogSet logs;
     add_logs_of(data.group_index.groups(), "", logs);
     for (const std::string_view prefix :
-         {kGroupNotes, kGroupOperationNotes, std::string_view(cluster::kShareGroupNotes), kTransactionNotes})
+         {kGroupNotes, kGroupOperationNotes, std::string_view(cluster::kShareGroupNotes),
+          kTransactionNotes})
         add_logs_of(data.notes, prefix, logs);
     return logs;
 }
@@ -68,7 +69,8 @@ std::optional<std::string> GroupMover::next_waiting(std::string_view after) cons
 
 bool GroupMover::is_handover_imminent() const {
     return !core_.has_group_logs && core_.options.uses_group_logs &&
-           core_.state().has(cluster::Feature::kCoordinatorLogs) && !is_any_waiting() && !has_transactional_ids(core_.state().data());
+           core_.state().has(cluster::Feature::kCoordinatorLogs) && !is_any_waiting() &&
+           !has_transactional_ids(core_.state().data());
 }
 
 void GroupMover::prefer(std::string_view group) {
@@ -86,7 +88,8 @@ void GroupMover::wake() {
     may_have_images_ = may_have_images_ && images_.group_after("");
     bool has_work = is_any_waiting() || has_transactional_ids(core_.state().data());
     if (!has_work && std::exchange(reports_end_, false))
-        log(LogLevel::kInfo, "all consumer groups and transactional ids have moved to the coordinator logs");
+        log(LogLevel::kInfo,
+            "all consumer groups and transactional ids have moved to the coordinator logs");
     for (std::uint32_t log = 1; log <= cluster::kCoordinatorLogs && !has_work; ++log)
         has_work = core_.coordinators->state(log) != nullptr && !core_.log_offsets->is_ready(log);
     if (has_work) schedule(0);
@@ -148,17 +151,18 @@ void GroupMover::hand_over() {
     cluster::SetNotes command{
         {{cluster::kGroupLogsNote, "used", 0}, {kTransactionReignNote, reign.text, reign.version}}};
     const bool has_groups = is_any_waiting() || has_transactional_ids(core_.state().data());
-    core_.member->propose(
-        std::move(command), [this, alive = std::weak_ptr(core_.alive),
-                             has_groups](const Result<cluster::CommandResult>& result) {
-            if (alive.expired()) return;
-            is_handing_over_ = false;
-            if (!result || !result->applied() || !has_groups) return;
-            reports_end_ = true;
-            reached<"live groups move to coordinator logs">();
-            log(LogLevel::kInfo,
-                "moving the consumer groups and transactional ids from the cluster metadata to the coordinator logs");
-        });
+    core_.member->propose(std::move(command),
+                          [this, alive = std::weak_ptr(core_.alive),
+                           has_groups](const Result<cluster::CommandResult>& result) {
+                              if (alive.expired()) return;
+                              is_handing_over_ = false;
+                              if (!result || !result->applied() || !has_groups) return;
+                              reports_end_ = true;
+                              reached<"live groups move to coordinator logs">();
+                              log(LogLevel::kInfo,
+                                  "moving the consumer groups and transactional ids from the "
+                                  "cluster metadata to the coordinator logs");
+                          });
 }
 
 // --- on the leader of a log ---

@@ -255,7 +255,8 @@ std::vector<cluster::TopicId> LogOffsets::pending_partitions(std::string_view gr
     if (log == nullptr) return partitions;
     for (const auto& [key, value] : log->committed(group_prefix(GroupEntryKind::kPending, group)))
         if (!is_obsolete(key)) partitions.push_back(partition_of(key));
-    for (const auto& [key, value] : log->committed(group_prefix(GroupEntryKind::kTransaction, group)))
+    for (const auto& [key, value] :
+         log->committed(group_prefix(GroupEntryKind::kTransaction, group)))
         audit_.notice(std::string(group), transaction_of_key(key));
     // The member has passed the group's check, and may have been replaced since.
     const auto [first, end] = adding_.equal_range(group);

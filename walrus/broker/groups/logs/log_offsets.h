@@ -14,8 +14,8 @@
 
 #include "walrus/broker/core.h"
 #include "walrus/broker/groups/logs/group_entries.h"
-#include "walrus/net/seldom.h"
 #include "walrus/broker/groups/logs/pending_audit.h"
+#include "walrus/net/seldom.h"
 
 namespace walrus::broker {
 

@@ -6,13 +6,13 @@
 #include <utility>
 
 #include "walrus/base/coverage_mark.h"
+#include "walrus/base/log.h"
 #include "walrus/broker/coordinator/coordinator_runtime.h"
 #include "walrus/broker/groups/logs/group_calls.h"
 #include "walrus/broker/mutants.h"
 #include "walrus/broker/notes.h"
 #include "walrus/broker/transactions/markers.h"
 #include "walrus/broker/transactions/open_transaction_index.h"
-#include "walrus/base/log.h"
 #include "walrus/cluster/metadata/metadata_size.h"
 
 namespace walrus::broker {
@@ -74,7 +74,8 @@ void LoggedTransactions::apply(Job& job, CoordinatorState& state) {
         next.recovery = core_.state().note(kRecoveryNote).version;
         std::string value = encode(next);
         const bool is_too_large = value.size() > cluster::kMaxNoteBytes;
-        if (job.request.adds && (is_too_large || (job.error == ErrorCode::kNone && !has_memory(job.name, false)))) {
+        if (job.request.adds &&
+            (is_too_large || (job.error == ErrorCode::kNone && !has_memory(job.name, false)))) {
             job.error = is_too_large ? ErrorCode::kInvalidCommitOffsetSize
                                      : ErrorCode::kCoordinatorNotAvailable;
             job.has_new_entries = false;
@@ -119,14 +120,14 @@ void LoggedTransactions::on_stored(const SharedJob& job, const Status& status) {
 void LoggedTransactions::allocate_producer(const SharedJob& job) {
     if (job->after.producer == 0 && !(ids_.make_space(job->name) && has_memory(job->name, true)))
         return job->request.done(ErrorCode::kCoordinatorNotAvailable, {});
-    core_.member->propose(
-        cluster::InitProducer{}, [this, job, alive = std::weak_ptr(core_.alive)](
-                                     const Result<cluster::CommandResult>& result) {
-            if (alive.expired() || !result || !result->applied())
-                return job->request.done(ErrorCode::kCoordinatorNotAvailable, {});
-            job->fresh = logged_producer_id(result->producer, job->log);
-            run(job);
-        });
+    core_.member->propose(cluster::InitProducer{},
+                          [this, job, alive = std::weak_ptr(core_.alive)](
+                              const Result<cluster::CommandResult>& result) {
+                              if (alive.expired() || !result || !result->applied())
+                                  return job->request.done(ErrorCode::kCoordinatorNotAvailable, {});
+                              job->fresh = logged_producer_id(result->producer, job->log);
+                              run(job);
+                          });
 }
 
 // --- holds ---
@@ -268,7 +269,8 @@ void LoggedTransactions::find_unfinished(std::uint32_t number, const std::string
              std::string(kTransactionalIdKeys), first_key)) {
         if (++examined > TransactionalIds::kLoadSliceIds)
             return core_.later(
-                logs_[number].scope.guard([this, number, key] { find_unfinished(number, key); }), 1);
+                logs_[number].scope.guard([this, number, key] { find_unfinished(number, key); }),
+                1);
         const LoggedTransaction logged = decode_logged_transaction(value);
         ids_.enlist(number, logged.transaction);
         if (logged.transaction.is_unfinished())
@@ -340,11 +342,11 @@ void LoggedTransactions::start_markers(std::uint32_t number, const std::string& 
     Unfinished& unfinished = logs_[number].unfinished.at(name);
     unfinished.markers_left = participants.partitions.size() + participants.groups.size() + 1;
     const std::weak_ptr<const void> alive = logs_[number].scope.token();
-    send_markers(core_,
-                 DecidedMarkersCall{participants.partitions,
-                                    {decided.producer, decided.epoch, decided.serial,
-                                     unfinished.commits}},
-                 alive, [this, number, name](std::size_t count) { on_markers(number, name, count); });
+    send_markers(
+        core_,
+        DecidedMarkersCall{participants.partitions,
+                           {decided.producer, decided.epoch, decided.serial, unfinished.commits}},
+        alive, [this, number, name](std::size_t count) { on_markers(number, name, count); });
     const bool commits = unfinished.commits || mutant_on(Mutant::kAbortCommitsOffsets);
     for (const std::string& group : participants.groups)
         send_group_marker(core_, {group, decided.producer, decided.serial, commits}, alive,

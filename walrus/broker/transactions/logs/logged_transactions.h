@@ -34,7 +34,8 @@ public:
     // durable.  kNotCoordinator: this broker does not lead the log, or the outcome is unknown.
     void submit(const std::string& name, TransactionRequest request);
     // Changes the log's hold as the call says, and reports the commits after a round of the log.
-    void hold_commits(const CommitHoldCall& call, std::function<void(const CommitHoldAnswer&)> done);
+    void hold_commits(const CommitHoldCall& call,
+                      std::function<void(const CommitHoldAnswer&)> done);
 
     // These find nothing in a log that this broker has not loaded.
     LoggedTransaction find(const std::string& name) const;

@@ -72,17 +72,19 @@ void serve_for_id(MainCore& core, const TransactionStateCall& call, const std::s
         answer->error_code = static_cast<std::uint16_t>(error);
         respond(encode_answer(answer->is_conclusive() ? *answer : state_error(error)));
     };
-    core.logged_transactions->submit(name, {.rule = rule,
-                                            .done = done,
-                                            .adds = call.action == TransactionStateCall::Action::kAdd,
-                                            .awaits_markers = false});
+    core.logged_transactions->submit(name,
+                                     {.rule = rule,
+                                      .done = done,
+                                      .adds = call.action == TransactionStateCall::Action::kAdd,
+                                      .awaits_markers = false});
 }
 
 }  // namespace
 
 void ask_transaction_coordinator(MainCore& core, TransactionStateCall call,
                                  std::function<void(const TransactionStateAnswer&)> done) {
-    if (core.is_closed || !core.has_group_logs) return done(state_error(ErrorCode::kNotCoordinator));
+    if (core.is_closed || !core.has_group_logs)
+        return done(state_error(ErrorCode::kNotCoordinator));
     const std::optional<std::uint32_t> log = log_of_call(core, call);
     if (!log) return done(state_error(ErrorCode::kInvalidProducerIdMapping));
     call.is_routed = true;
@@ -127,7 +129,8 @@ void hold_commits_in_logs(MainCore& core, CommitHoldCall call,
 
         void end_part() {
             if (--running > 0) return;
-            if (!activity.missing_logs.empty()) activity.error = ErrorCode::kCoordinatorNotAvailable;
+            if (!activity.missing_logs.empty())
+                activity.error = ErrorCode::kCoordinatorNotAvailable;
             done(activity);
         }
     };
@@ -140,7 +143,8 @@ void hold_commits_in_logs(MainCore& core, CommitHoldCall call,
         ++sum->running;
         call_log_leader<CommitHoldAnswer>(
             core, call.log, encode_call(call), decode_commit_hold_answer,
-            core.loop.now_ms() + kFailoverMs, [sum, log = call.log](const CommitHoldAnswer& answer) {
+            core.loop.now_ms() + kFailoverMs,
+            [sum, log = call.log](const CommitHoldAnswer& answer) {
                 const auto error = static_cast<ErrorCode>(answer.error_code);
                 if (error == ErrorCode::kNotCoordinator)
                     sum->activity.missing_logs.insert(log);

@@ -85,11 +85,11 @@ void TransactionMover::delete_copied(std::uint32_t log, const Slice& slice) {
         if (has_leftovers) move_later("", false, kIdMoveRetryMs);
     };
     if (slice.deletions.notes.empty()) return go_on(slice.has_leftovers);
-    core_.member->propose(
-        slice.deletions, logs_[log].scope.guard([go_on, has_leftovers = slice.has_leftovers](
-                                                    const Result<cluster::CommandResult>& result) {
-            go_on(has_leftovers || !result || !result->applied());
-        }));
+    core_.member->propose(slice.deletions,
+                          logs_[log].scope.guard([go_on, has_leftovers = slice.has_leftovers](
+                                                     const Result<cluster::CommandResult>& result) {
+                              go_on(has_leftovers || !result || !result->applied());
+                          }));
 }
 
 void TransactionMover::forget_producer(cluster::ProducerId producer) {
@@ -103,8 +103,7 @@ void TransactionMover::delete_producers() {
     if (!is_deleting_producers_) return;
     cluster::SetNotes command;
     std::vector<cluster::ProducerId> sent;
-    for (; !forgotten_.empty() && sent.size() < cluster::kMaxNotesPerCommand;
-         forgotten_.pop_back())
+    for (; !forgotten_.empty() && sent.size() < cluster::kMaxNotesPerCommand; forgotten_.pop_back())
         command.notes.push_back({producer_note(sent.emplace_back(forgotten_.back())), ""});
     core_.member->propose(
         std::move(command), [this, alive = std::weak_ptr(core_.alive),

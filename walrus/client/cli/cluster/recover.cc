@@ -120,7 +120,7 @@ Json recovery_json(const recovery::Report& report) {
             {"lowered_min_insync_partitions", report.lowered_min_in_sync},
             {"cleared_assignments", report.cleared_assignments},
             {"aborted_transactions",
- report.has_uncounted_transactions ? Json() : Json(report.aborted_transactions)}};
+             report.has_uncounted_transactions ? Json() : Json(report.aborted_transactions)}};
 }
 
 void print_recovery_ranges(const Context& context, const recovery::Report& report) {
@@ -168,7 +168,9 @@ void print_recovery_report(const Context& context, const recovery::Report& repor
     print_line("brokers to remove:     {}", fmt::join(report.lost_brokers, ", "));
     print_line("partitions:            {}, with {} bytes of records kept", report.partitions,
                report.kept_bytes);
-    print_line("transactions to abort: {}", report.has_uncounted_transactions ? "all that are open" : std::to_string(report.aborted_transactions));
+    print_line("transactions to abort: {}", report.has_uncounted_transactions
+                                                ? "all that are open"
+                                                : std::to_string(report.aborted_transactions));
     if (report.lowered_min_in_sync > 0)
         print_line(
             "min.insync.replicas:   {} for {} partitions until enough brokers have joined; a "

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "walrus/base/log.h"
-#include "walrus/broker/transactions/transaction_coordinator.h"
 #include "walrus/broker/transactions/logs/transaction_entries.h"
+#include "walrus/broker/transactions/transaction_coordinator.h"
 #include "walrus/cluster/metadata/coordinator_logs.h"
 
 namespace walrus::node::kafka {
@@ -19,7 +19,8 @@ constexpr std::uint64_t kSuspectWaitMs = 250;
 // Successive producers get successive slots.  A coordinator log's ids end with the log's number.
 std::size_t slot_of(std::int64_t producer) {
     const auto id = static_cast<std::uint64_t>(producer);
-    return (broker::log_in_producer_id(id) ? id / cluster::kCoordinatorLogs : id) % kGuardedProducers;
+    return (broker::log_in_producer_id(id) ? id / cluster::kCoordinatorLogs : id) %
+           kGuardedProducers;
 }
 
 }  // namespace
@@ -34,8 +35,7 @@ void EndTxnGuard::handle_request(const Context& context, protocol::kafka::EndTxn
         !call.asker.can_write_transaction(request.transactional_id))
         return handle(context, std::move(request), std::move(call));
     latest_.resize(kGuardedProducers);
-    LatestRequest& latest =
-        latest_[slot_of(request.producer_id)];
+    LatestRequest& latest = latest_[slot_of(request.producer_id)];
     if (latest.producer != request.producer_id || latest.connection <= connection) {
         latest = {request.producer_id, connection, latest.count + 1};
         return handle(context, std::move(request), std::move(call));

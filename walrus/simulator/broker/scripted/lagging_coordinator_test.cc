@@ -16,7 +16,8 @@ TEST_F(LaggingCoordinator, ShowsNoOffsetsOfADeletedTopic) {
     ClientConnection client(cluster_);
     const auto fetch = [&] {
         const Awaited<std::pair<ErrorCode, std::int64_t>> fetched;
-        client.send(wire::OffsetFetchRequest{.group_id = group}, {.min_version = 7, .max_version = 7},
+        client.send(wire::OffsetFetchRequest{.group_id = group},
+                    {.min_version = 7, .max_version = 7},
                     [done = fetched.callback()](ErrorCode error, const auto& response) {
                         done({error, response.topics.empty()
                                          ? -1
