@@ -139,7 +139,9 @@ void PeerWire::on_error(const asio::error_code& error) {
     if (tls_ != nullptr && !tls_->is_open())
         why += " during the TLS handshake; this broker uses TLS, and the peer may not";
     else if (side_ == TlsSide::kDialer && handshake_ && !has_taken_frame_)
-        why += " before it proved the cluster secret; it may run release 0.6.0 or older";
+        why +=
+            " before it proved the cluster secret; it has stopped, or it may run release 0.6.0 or "
+            "older";
     broken(why);
 }
 

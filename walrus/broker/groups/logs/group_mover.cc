@@ -87,6 +87,7 @@ void GroupMover::wake() {
     }
     may_have_images_ = may_have_images_ && images_.group_after("");
     bool has_work = is_any_waiting() || has_transactional_ids(core_.state().data());
+    reports_end_ = reports_end_ || (has_work && core_.member->controller() == core_.self());
     if (!has_work && std::exchange(reports_end_, false))
         log(LogLevel::kInfo,
             "all consumer groups and transactional ids have moved to the coordinator logs");
@@ -157,7 +158,6 @@ void GroupMover::hand_over() {
                               if (alive.expired()) return;
                               is_handing_over_ = false;
                               if (!result || !result->applied() || !has_groups) return;
-                              reports_end_ = true;
                               reached<"live groups move to coordinator logs">();
                               log(LogLevel::kInfo,
                                   "moving the consumer groups and transactional ids from the "
