@@ -253,15 +253,19 @@ TEST_F(RequestsTest, TheCoordinatorOfAGroupIsThisBroker) {
     }
 }
 
-TEST_F(RequestsTest, TheCoordinatorOfATransactionIsTheControllerOfACluster) {
-    broker_sim::BrokerHost& other = add_broker();
-    handler = other.server().kafka_service().make_handler("10.0.0.7:40312");
-    const FindCoordinatorRequest request{.key = "t", .key_type = 1};
-    EXPECT_EQ(call<FindCoordinatorResponse>(2, request).node_id, 1);
-    EXPECT_EQ(call<FindCoordinatorResponse>(2, request).host, "broker1");
-    stop();
-    ASSERT_TRUE(run_until([&] { return other.broker().cluster().controller < 0; }));
-    EXPECT_EQ(call<FindCoordinatorResponse>(2, request).error, ErrorCode::kCoordinatorNotAvailable);
+TEST_F(RequestsTest, EveryBrokerCoordinatesSomeTransactionalIdsAndTheFirstRequestSeesNoError) {
+    add_broker();
+    std::set<std::int32_t> coordinators;
+    for (int i = 0; i < 12; ++i) {
+        const std::string id = std::to_string(i);
+        const auto found =
+            call<FindCoordinatorResponse>(2, FindCoordinatorRequest{.key = id, .key_type = 1});
+        ASSERT_EQ(found.error, ErrorCode::kNone);
+        coordinators.insert(found.node_id);
+        EXPECT_EQ(call<InitProducerIdResponse>(1, InitProducerIdRequest{id, 1'000}).error,
+                  found.node_id == 1 ? ErrorCode::kNone : ErrorCode::kNotCoordinator);
+    }
+    EXPECT_EQ(coordinators, (std::set{1, 2}));
 }
 
 TEST_F(RequestsTest, EveryBrokerCoordinatesSomeGroupsAndTheFirstRequestSeesNoError) {
