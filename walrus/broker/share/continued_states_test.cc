@@ -143,6 +143,19 @@ TEST_F(ContinuedStates, SteadyAcknowledgementsAddNoEntryToTheMetadataLog) {
     EXPECT_EQ(progress.at({"workers", "jobs"}).lag, 30U);
 }
 
+TEST_F(ContinuedStates, ALateRequestOnAnAbandonedConnectionReleasesNoLock) {
+    start(1);
+    ShareSessions& sessions = world_[1].share_groups()->sessions();
+    ASSERT_EQ(reader_.acquire(1), Offsets{0});
+    reader_.connection = 2;
+    ASSERT_EQ(reader_.acquire(1), Offsets{1});
+    sessions.disconnect(2);
+    reader_.connection = 1;
+    EXPECT_EQ(reader_.acquire(1), Offsets{2});
+    sessions.disconnect(1);
+    EXPECT_EQ(reader_.acquire(1), Offsets{0});
+}
+
 TEST_F(ContinuedStates, ClientsCannotSeeOrNameTheLog) {
     start(3);
     get_ahead_of_base_state();

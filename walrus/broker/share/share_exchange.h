@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -17,7 +18,9 @@ struct ShareSession {
     std::string group = {};
     std::string member = {};
     LockOwner owner = 0;
-    std::uint64_t connection = 0;
+    // The session ends with the last connection that has used it.  A request on a connection that
+    // the member has abandoned can arrive after those on its next connection.
+    std::set<std::uint64_t> connections = {};
     std::int32_t next_epoch = 0;
     // The partitions that the member fetches.  A value is null or closed until it is needed.
     std::map<SharePartitionId, std::shared_ptr<SharePartition>> partitions = {};

@@ -74,20 +74,16 @@ std::shared_ptr<ShareSession> ShareSessions::enter(const ShareRequest& request,
             context_.warn(message);
             return fail(ErrorCode::kShareSessionLimitReached, message);
         }
-        const ShareSession fresh{key.first, key.second, ++last_owner_, request.connection};
+        const ShareSession fresh{key.first, key.second, ++last_owner_};
         found = sessions_.emplace(key, std::make_shared<ShareSession>(fresh)).first;
-        by_connection_.emplace(request.connection, found->second);
     }
     std::shared_ptr<ShareSession> session = found->second;
     if (epoch != kOpensShareSession && epoch != kClosesShareSession && epoch != session->next_epoch)
         return fail(ErrorCode::kInvalidShareSessionEpoch,
                     fmt::format("the share session expects epoch {}", session->next_epoch));
     if (const auto running = session->running.lock()) running->stop_fetching();
-    if (session->connection != request.connection) {
-        unbind(*session);
-        session->connection = request.connection;
+    if (session->connections.insert(request.connection).second)
         by_connection_.emplace(request.connection, session);
-    }
     if (epoch == kOpensShareSession) session->partitions.clear();
     const std::size_t size = partitions_after(*session, request);
     if (size > session->partitions.size() &&
@@ -119,10 +115,12 @@ void ShareSessions::execute(ShareRequest request, ShareCallback done) {
 }
 
 void ShareSessions::unbind(const ShareSession& session) {
-    const auto [first, last] = by_connection_.equal_range(session.connection);
-    const auto found =
-        std::find_if(first, last, [&](const auto& each) { return each.second.get() == &session; });
-    if (found != last) by_connection_.erase(found);
+    for (const std::uint64_t connection : session.connections) {
+        const auto [first, last] = by_connection_.equal_range(connection);
+        const auto found = std::find_if(
+            first, last, [&](const auto& each) { return each.second.get() == &session; });
+        if (found != last) by_connection_.erase(found);
+    }
 }
 
 void ShareSessions::end_session(const std::shared_ptr<ShareSession>& session) {
@@ -145,7 +143,10 @@ void ShareSessions::hurry(std::uint64_t connection) {
 }
 
 void ShareSessions::disconnect(std::uint64_t connection) {
-    while (const auto bound = by_connection_.extract(connection)) end_session(bound.mapped());
+    while (const auto bound = by_connection_.extract(connection)) {
+        bound.mapped()->connections.erase(connection);
+        if (bound.mapped()->connections.empty()) end_session(bound.mapped());
+    }
 }
 
 std::shared_ptr<SharePartition> ShareSessions::open(const std::string& group,

@@ -22,6 +22,8 @@ public:
     ShareReader(World& world, std::string group, std::string topic)
         : world_(world), group_(std::move(group)), topic_(std::move(topic)) {}
 
+    std::uint64_t connection = 1;  // The next requests arrive on it.
+
     // Sets the start offset, and creates the group if necessary.
     ErrorCode reset(std::int64_t start) {
         return await<ErrorCode>([&](auto done) {
@@ -94,7 +96,7 @@ private:
                       .acquire_mode = protocol::kafka::ShareAcquireMode::kRecordLimit,
                       .topics = {{uuid, {{0, std::move(acknowledged)}}}}},
             .is_fetch = records > 0,
-            .connection = 1};
+            .connection = connection};
         auto result = await<ShareResult>(
             [&](auto done) { world_[leader_].share_groups()->sessions().execute(request, done); });
         WALRUS_ASSERT(result.error == ErrorCode::kNone);
