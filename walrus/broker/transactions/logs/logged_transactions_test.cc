@@ -45,8 +45,8 @@ protected:
 };
 
 TEST_F(LoggedTransactionsTest, IdsAreSpreadOverTheBrokersAndTheirTransactionsAddNoMetadataEntry) {
-    std::vector<Transactor> producers;
-    for (int i = 0; i < 60; ++i) producers.push_back(init(std::to_string(i)));
+    std::vector<Transactor> producers(60);
+    for (int i = 0; Transactor & who : producers) who = init(std::to_string(i++));
     ASSERT_TRUE(world_.commit("g", "a", 0));
     world_.run_for(3'000);
     const cluster::ClusterState& metadata = world_.member(world_.controller()).state();
