@@ -65,7 +65,7 @@ class Steps(unittest.TestCase):
         self.assertGreater(steps["produce"]["written_bytes"], steps["consume"]["bytes"])
         self.assertIn("stall_ns", steps["failover"])
         described = steps["describe-transactions"]
-        self.assertIn(25, [value for name, value in described.items() if "@" in name])
+        self.assertEqual(sum(value for name, value in described.items() if "@" in name), 25)
 
     def test_a_share_group_accepts_every_record_once(self):
         for commit_sync in ("false", "true"):
