@@ -69,7 +69,9 @@ void SegmentNode::send_heartbeats() {
     HealthHeartbeat body = health().heartbeat();
     body.boot = options_.boot;
     for (const auto& [id, node] : state_.data().nodes)
-        if (id != options_.id && node.state != NodeState::kRemoved) send(id, body);
+        if (id != options_.id && node.state != NodeState::kRemoved &&
+            health().is_heartbeat_due(id, ticks_ / options_.heartbeat_ticks))
+            send(id, body);
 }
 
 void SegmentNode::report_disks(const DiskReport& report) {

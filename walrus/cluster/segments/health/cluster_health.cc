@@ -365,6 +365,16 @@ HealthHeartbeat ClusterHealth::heartbeat() const {
     return brokers_.at(self_).report;
 }
 
+bool ClusterHealth::is_heartbeat_due(NodeId to, std::uint64_t round) const {
+    constexpr std::uint64_t kHeartbeatsPerTick = 4;
+    const std::uint64_t interval = std::clamp<std::uint64_t>(
+        (brokers_.size() + kHeartbeatsPerTick - 2) / kHeartbeatsPerTick, 1, kReportedSilenceTicks);
+    const Broker* const receiver = find(to);
+    // A broker that is not heard may be starting, or may be the new controller.
+    return (round + to) % interval == 0 || brokers_.at(self_).report.is_controller ||
+           receiver == nullptr || receiver->report.is_controller || !is_fresh(*receiver);
+}
+
 bool ClusterHealth::is_fenced() const {
     return down_ticks_ >= (is_excluded(self_) ? 1 : kFenceTicks);
 }

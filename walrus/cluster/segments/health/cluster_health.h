@@ -73,7 +73,7 @@ public:
     const std::vector<NodeId>& excluded() const { return excluded_; }
     bool is_excluded(NodeId node) const;
     // Returns the excluded brokers, and those whose disk stays much slower than the others'.  Every
-    // offset commit and transaction waits for the controller's disk.
+    // change of the metadata waits for the controller's disk.
     std::vector<NodeId> unfit_controllers() const;
     // Returns false until the broker has been healthy for long enough to get leaders back.
     bool may_lead(NodeId node) const;
@@ -87,6 +87,9 @@ public:
     // --- this broker ---
     // Returns the heartbeat for this tick, without the boot id.
     HealthHeartbeat heartbeat() const;
+    // Returns false if `to` can do without the heartbeat of this round.  The controller sends and
+    // gets one in every round.  The other brokers of a large cluster take turns.
+    bool is_heartbeat_due(NodeId to, std::uint64_t round) const;
     // Returns true if the cluster continues without this broker, whose metadata may be stale.
     bool is_fenced() const;
     // Returns true if the driver should time test writes, because an idle disk shows no speed.

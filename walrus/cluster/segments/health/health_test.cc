@@ -315,6 +315,41 @@ TEST(RingOfFive, KeepsItsControllerAndTheControllersNeighbours) {
     }
 }
 
+class LargeCluster : public ::testing::Test {
+protected:
+    static constexpr NodeId kBrokers = 24;
+
+    LargeCluster() { nodes_.run(40); }
+
+    TestNodes nodes_{kBrokers, {.controller = {.suspect_ticks = 30}}};
+};
+
+TEST_F(LargeCluster, OnlyTheControllerExchangesHeartbeatsAtEveryTick) {
+    std::map<std::pair<NodeId, NodeId>, int> sent;
+    nodes_.lose = [&](const Message& message) {
+        if (std::holds_alternative<HealthHeartbeat>(message.body))
+            ++sent[{message.from, message.to}];
+        return false;
+    };
+    nodes_.run(40);
+    EXPECT_EQ(sent.size(), kBrokers * (kBrokers - 1));
+    for (const auto& [link, count] : sent)
+        EXPECT_EQ(count, link.first == 1 || link.second == 1 ? 40 : 10);
+    for (NodeId id = 1; id <= kBrokers; ++id) {
+        EXPECT_TRUE(nodes_.node(id).health().sick().empty());
+        EXPECT_FALSE(nodes_.node(id).health().doubts_itself());
+    }
+}
+
+TEST_F(LargeCluster, ABlockedLinkAndASilentBrokerAreStillFoundInTime) {
+    nodes_.lose = [](const Message& message) {
+        return (message.from == 7 && message.to == 8) || message.from == 9;
+    };
+    nodes_.run(40);
+    for (NodeId id = 1; id <= kBrokers; ++id)
+        EXPECT_EQ(nodes_.state().node(id)->serves(), id != 8 && id != 9) << "broker " << id;
+}
+
 TEST(StuckMetadata, IsReportedByTheBrokerThatIsBehind) {
     TestNodes nodes(3);
     ClusterHealth health(3, nodes.state(), 30);
