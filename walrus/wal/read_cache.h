@@ -36,6 +36,11 @@ public:
     // Sets the limit, at most `max_bytes`, and returns surplus memory to the operating system.
     // Memory that readers still use is returned by a later call.  It can take many milliseconds.
     void set_limit_bytes(std::uint64_t bytes);
+    // Lets new chunks enter the cache only for `duration_ns` from now.  Before the first call, they
+    // always may.  The cached chunks stay in either case.
+    void fill_for(std::uint64_t duration_ns) {
+        fills_until_ns_ = clock_.monotonic_ns() + duration_ns;
+    }
     ReadCacheStats stats() const;
     // Returns the range of addresses in which all cached bytes lie.
     Bytes addresses() const;
@@ -82,6 +87,7 @@ private:
     const std::shared_ptr<env::ChunkArena> arena_;
     std::atomic<std::uint64_t> last_log_ = 0;
     std::atomic<std::uint64_t> disk_read_bytes_ = 0;
+    std::atomic<std::uint64_t> fills_until_ns_ = UINT64_MAX;
 
     mutable std::mutex mutex_;
     Entries entries_;

@@ -12,6 +12,7 @@
 #include "walrus/cluster/metadata/coordinator_logs.h"
 #include "walrus/cluster/segments/message_codec.h"
 #include "walrus/cluster/store/reserve_shares.h"
+#include "walrus/wal/read_cache.h"
 
 namespace walrus::member {
 namespace {
@@ -103,6 +104,7 @@ Status SegmentHost::close() {
 
 void SegmentHost::tick(std::uint64_t wall_ms) {
     ++ticks_;
+    has_wanted_cache_ = false;
     node_->tick(wall_ms);
     const auto vanished = node_->take_vanished_replicas();
     for (StoreHost* const host : stores_.online()) {
@@ -189,11 +191,15 @@ void SegmentHost::take_output(SegmentEffects& effects) {
     // The disk first: it works while the messages are made.
     for (cluster::DiskWrite& each : output.writes) {
         mover_->before_write(each.key);
+        want_read_cache(each.key.topic);
         stores_.write(std::move(each));
     }
     if (!output.messages.empty()) send(output.messages);
     touched_.insert(touched_.end(), output.readable.begin(), output.readable.end());
-    for (const cluster::DiskRead& read : output.reads) read_for_peer(read);
+    for (const cluster::DiskRead& read : output.reads) {
+        want_read_cache(read.key.topic);
+        read_for_peer(read);
+    }
     std::ranges::move(output.proposals, std::back_inserter(effects.proposals));
     std::ranges::move(output.between_shards, std::back_inserter(effects.between_shards));
     if (!output.appends.empty()) answer(output.appends, effects);
@@ -212,6 +218,14 @@ void SegmentHost::send(const std::vector<cluster::Message>& messages) {
 }
 
 // --- disk ---
+
+void SegmentHost::want_read_cache(cluster::TopicId id) {
+    constexpr std::uint64_t kCacheFillNs = 10'000'000'000;
+    if (has_wanted_cache_ || member_.read_cache == nullptr) return;
+    const cluster::Topic* const partition = state_.topic(id);
+    has_wanted_cache_ = partition != nullptr && !cluster::is_coordinator_log(*partition);
+    if (has_wanted_cache_) member_.read_cache->fill_for(kCacheFillNs);
+}
 
 void SegmentHost::report_durable(const replica_store::Done& done) {
     node_->persisted(done.key, done.ticket);
@@ -421,6 +435,7 @@ std::optional<Offset> SegmentHost::append_now(cluster::TopicId topic, const clus
     StoreHost& host = stores_.host_of(direct->key);
     if (host.store().budget().is_full() || !host.store().write_now(*direct, batch)) return {};
     host.count_written(batch.data.size());
+    want_read_cache(topic);
     node_->appended(*direct, batch);
     if (options_.trace != nullptr && options_.trace->is_on()) {
         options_.trace->staged(topic, direct->offset + batch.records);

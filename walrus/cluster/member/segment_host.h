@@ -169,6 +169,9 @@ private:
     void note_damage(const replica_store::ReplicaStore& store, const cluster::SegmentKey& key,
                      const Error& error);
     void note_readable(SegmentEffects& effects);
+    // Lets the read cache grow for a while, unless the partition is a coordinator log.  Only a new
+    // leader reads such a log, and only once.
+    void want_read_cache(cluster::TopicId id);
     // Of this node's copy.  A copy learns late what is committed; its leader knows at once.
     std::uint64_t readable_length(const cluster::SegmentKey& key) const;
 
@@ -192,6 +195,7 @@ private:
     std::optional<ReplicaMover> mover_;
     std::uint64_t ticks_ = 0;
     std::uint64_t cold_reads_ = 0;
+    bool has_wanted_cache_ = false;  // During this tick.
 
     TicketTable<AppendCallback> appends_;
     std::uint64_t last_confirm_ = 0;

@@ -75,6 +75,7 @@ void SegmentHost::read(cluster::TopicId id, Offset from, std::uint64_t max_bytes
     auto plan = store->plan(key, from.value - base.value, max_bytes);
     if (!plan) return done(not_here(from));
     plan->containing = true;
+    want_read_cache(id);
     auto answer = [this, store, key, base, end,
                    done = std::move(done)](Result<replica_store::Found> found) {
         if (!found) {

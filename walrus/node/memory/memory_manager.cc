@@ -81,6 +81,7 @@ MemoryManager::MemoryManager(net::Loop& loop, std::uint64_t configured_bytes,
     if (max_bytes < kUsefulReadCacheBytes) return;
     read_cache_ = std::make_unique<wal::ReadCache>(max_bytes);
     read_cache_->set_limit_bytes(plan_.read_cache_bytes);
+    read_cache_->fill_for(0);  // The first use of a client's partition starts the filling.
 }
 
 FixedMemory MemoryManager::fixed() const {

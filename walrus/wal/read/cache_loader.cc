@@ -101,12 +101,12 @@ bool CacheLoader::will_serve(const TopicRead& read) {
 bool CacheLoader::note_miss(const TopicRead& read) {
     const Lsn begin = chunk_begin(read.lsn);
     const MutexLock lock(mutex_);
-    if (read.lsn >= cacheable_end(begin)) return false;
+    const std::uint64_t now_ns = cache_.clock_.monotonic_ns();
+    if (read.lsn >= cacheable_end(begin) || now_ns >= cache_.fills_until_ns_) return false;
     has_new_demand_ = true;
     return loading_.contains(begin) || std::ranges::find(queued_, begin) != queued_.end() ||
            demand_.note_miss(begin, read.topic_id,
-                             std::min(read.length, chunk_end(begin) - read.lsn),
-                             cache_.clock_.monotonic_ns());
+                             std::min(read.length, chunk_end(begin) - read.lsn), now_ns);
 }
 
 bool CacheLoader::can_queue(Lsn begin) const {
@@ -171,11 +171,12 @@ void CacheLoader::note_written(Lsn end) {
     const std::uint64_t now_ns = cache_.clock_.monotonic_ns();
     if (!was_idle || has_new_demand_ || may_copy(now_ns)) return has_work_.notify_one();
     for (; next_copy_ < complete_end_; next_copy_ = chunk_end(next_copy_))
-        speculation_.note_skip(now_ns);
+        if (now_ns < cache_.fills_until_ns_) speculation_.note_skip(now_ns);
 }
 
 bool CacheLoader::may_copy(std::uint64_t now_ns) const {
-    return now_ns < in_demand_until_ns_ || speculation_.allows_copy(now_ns);
+    return now_ns < cache_.fills_until_ns_ &&
+           (now_ns < in_demand_until_ns_ || speculation_.allows_copy(now_ns));
 }
 
 void CacheLoader::copy_from_ring(Lsn begin) {

@@ -92,7 +92,8 @@ private:
     void copy_from_ring(Lsn begin);
     // Caches the chunk at next_copy_, or skips it if speculative copies have used up their time.
     void cache_next_written(MutexLock& lock, bool is_in_ring);
-    // Returns false while speculative copies have used up their share of the time.  Needs the lock.
+    // Returns false while the cache takes no new chunks, or speculative copies have used up their
+    // share of the time.  Needs the lock.
     bool may_copy(std::uint64_t now_ns) const;
     void run();
 

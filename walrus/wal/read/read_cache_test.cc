@@ -124,6 +124,16 @@ TEST_F(ReadCacheTest, WrittenRecordsAreReadFromMemoryAfterTheyLeftTheRing) {
     EXPECT_EQ(read_topics(kTopics), 0U);
 }
 
+TEST_F(ReadCacheTest, NeitherWritesNorReadsFillItAfterTheOwnersTimeIsUp) {
+    cache().fill_for(0);
+    append(30 * kMebibyte);
+    read_topics(kTopics);
+    EXPECT_EQ(cache().stats().resident_bytes, 0U);
+    cache().fill_for(60'000'000'000);
+    read_topics(kTopics);
+    EXPECT_GT(cache().stats().cached_bytes, 10 * kMebibyte);
+}
+
 TEST_F(ReadCacheTest, SlowCopiesOfWrittenDataAreSkippedUntilAReaderNeedsThem) {
     options().file_size = 64 * kMebibyte;
     options().key = "large-files";
