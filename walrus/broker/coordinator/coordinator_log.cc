@@ -18,6 +18,8 @@ constexpr std::uint64_t kCoordinatorReplayBytes = 256 << 10;
 constexpr std::uint64_t kCoordinatorConfirmRetryMs = 10;
 constexpr std::uint64_t kCoordinatorReadRetryMs = 100;
 constexpr std::uint64_t kCoordinatorAppendRetryMs = 2;
+// An operation waits so long for a log that is not loaded.
+constexpr std::uint64_t kCoordinatorLoadWaitMs = 3'000;
 
 Error log_has_another_leader() {
     return {Errc::kNotLeader, "the coordinator log has had another leader"};
@@ -123,8 +125,20 @@ void CoordinatorLog::submit(CoordinatorOperation operation, StatusCallback done)
     if (waiting_.size() >= kMaxWaitingCoordinatorOperations)
         return done(Error{Errc::kBusy, fmt::format("{} requests wait for the coordinator log {}",
                                                    waiting_.size(), core_.topic(id_)->name)});
-    waiting_.push_back({std::move(operation), std::move(done)});
+    waiting_.push_back({std::move(operation), std::move(done), core_.loop.now_ms()});
     schedule_round();
+}
+
+// The log is loaded again only when the abandoned append has ended.  An earlier load would miss
+// that record, and the next batch would be void.
+void CoordinatorLog::check_timeout() {
+    const std::uint64_t now_ms = core_.loop.now_ms();
+    if (is_loaded_
+            ? now_ms < write_deadline_ms_
+            : waiting_.empty() || now_ms < waiting_.front().arrived_ms + kCoordinatorLoadWaitMs)
+        return;
+    if (is_loaded_) unload();
+    fail_operations({Errc::kTimeout, "too few replicas of the coordinator log respond"});
 }
 
 void CoordinatorLog::schedule_round() {
@@ -156,6 +170,8 @@ void CoordinatorLog::confirm_round(std::uint64_t deadline_ms) {
 
 void CoordinatorLog::append(std::size_t index, std::uint64_t deadline_ms) {
     auto on_appended = [this, index, deadline_ms](const cluster::AppendDone& done) {
+        write_deadline_ms_ = UINT64_MAX;
+        if (!is_loaded_) return end_round(Error{Errc::kTimeout, "the batch has timed out"});
         if (done.outcome == cluster::AppendOutcome::kBusy && core_.loop.now_ms() < deadline_ms)
             return core_.later(
                 scope_.guard([this, index, deadline_ms] { append(index, deadline_ms); }),
@@ -169,6 +185,7 @@ void CoordinatorLog::append(std::size_t index, std::uint64_t deadline_ms) {
         state_.commit();
         end_round({});
     };
+    write_deadline_ms_ = core_.cluster_member->write_deadline_ms();
     core_.shard_of(id_).request<cluster::AppendDone>(
         scope_.guard(std::move(on_appended)),
         [id = id_, record = records_[index]](ShardBroker& shard, const auto& reply) {

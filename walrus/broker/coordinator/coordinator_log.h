@@ -43,6 +43,9 @@ public:
     // not run.  After any other error, its changes may still be stored, and all operations that
     // were waiting then fail too.
     void submit(CoordinatorOperation operation, StatusCallback done);
+    // Fails all operations with kTimeout if the oldest has waited for too long, as it does while
+    // the log lacks its ack quorum.  It must be called regularly.
+    void check_timeout();
     // Fails all operations.  The log must not be used afterwards.
     void close(const Error& error);
 
@@ -57,6 +60,7 @@ private:
     struct Waiting {
         CoordinatorOperation operation;
         StatusCallback done;
+        std::uint64_t arrived_ms = 0;
     };
 
     // Reports the high watermark, or nothing if the ack quorum does not confirm the leadership.
@@ -91,6 +95,7 @@ private:
     std::vector<StatusCallback> round_;
     std::vector<Payload> records_;  // Those of the round.
     bool has_round_ = false;
+    std::uint64_t write_deadline_ms_ = UINT64_MAX;  // That of the record in flight.
     bool is_dropping_ = false;
     net::Seldom log_limiter_;
     CancelScope scope_{*this};

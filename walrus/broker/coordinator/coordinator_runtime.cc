@@ -150,6 +150,7 @@ void CoordinatorRuntime::tick() {
         if (log == nullptr) continue;
         delete_obsolete(led, checks);
         log->drop_replaced_segments();
+        log->check_timeout();
     }
     for (std::uint32_t number = 1; number <= cluster::kCoordinatorLogs; ++number) {
         const cluster::Topic* const log = partition(number);

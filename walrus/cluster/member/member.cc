@@ -172,6 +172,10 @@ std::vector<cluster::NodeId> ClusterMember::lagging_followers() const {
     return impl_->segments_->node().absent_followers().lagging();
 }
 
+std::uint64_t ClusterMember::write_deadline_ms() const {
+    return impl_->proposal_deadline_ms();
+}
+
 bool ClusterMember::is_unreachable(cluster::NodeId node) const {
     return impl_->segments_->node().controller().is_unreachable(node);
 }

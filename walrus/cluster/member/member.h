@@ -177,6 +177,8 @@ public:
     void step_aside(std::uint64_t timeout_ms, std::function<void(Status)> done);
     // Makes everything durable and stops taking part.  Who leads the metadata says goodbye.
     Status close();
+    // Returns the time at which a write that starts now has timed out.  Slow disks extend it.
+    std::uint64_t write_deadline_ms() const;
 
     // --- PartitionHost, for the main shard ---
     cluster::NodeId controller() const override;

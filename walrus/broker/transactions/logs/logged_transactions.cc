@@ -19,7 +19,7 @@ namespace walrus::broker {
 namespace {
 
 // A producer that begins its next transaction within this time saves the log one batch.
-constexpr std::uint64_t kFinishDelayMs = 5;
+constexpr std::uint64_t kFinishDelayMs = 100;
 
 void respond_to(const std::string& name, const TransactionRequest& request, ErrorCode error,
                 const Transaction& after) {
@@ -360,27 +360,34 @@ void LoggedTransactions::on_markers(std::uint32_t number, const std::string& nam
     unfinished.markers_left -= count;
     if (unfinished.markers_left > 0) return;
     unfinished.stage = Unfinished::Stage::kMarked;
-    finish_soon(name);
+    finish_soon(name, unfinished.serial);
     for (const SharedJob& job : std::exchange(unfinished.waiters, {}))
         job->error == ErrorCode::kNone ? respond_to(name, job->request, job->error, job->after)
                                        : run(job);
 }
 
-void LoggedTransactions::finish_soon(const std::string& name) {
+void LoggedTransactions::finish_soon(const std::string& name, std::uint64_t serial) {
     if (marked_.empty()) core_.later([this] { finish_marked(); }, kFinishDelayMs);
-    marked_.push_back(name);
+    marked_.push_back({name, serial, core_.loop.now_ms() + kFinishDelayMs});
 }
 
 void LoggedTransactions::finish_marked() {
-    for (const std::string& name : std::exchange(marked_, {})) {
-        const Log& log = logs_[cluster::coordinator_log_number(name)];
-        const auto found = log.unfinished.find(name);
-        if (found == log.unfinished.end() || found->second.stage != Unfinished::Stage::kMarked)
+    const auto not_due =
+        std::ranges::upper_bound(marked_, core_.loop.now_ms(), {}, &Marked::due_ms);
+    const std::vector<Marked> due(std::move_iterator(marked_.begin()), std::move_iterator(not_due));
+    marked_.erase(marked_.begin(), not_due);
+    if (!marked_.empty()) core_.later([this] { finish_marked(); }, kFinishDelayMs / 4);
+    for (const Marked& marked : due) {
+        const Log& log = logs_[cluster::coordinator_log_number(marked.name)];
+        const auto found = log.unfinished.find(marked.name);
+        if (found == log.unfinished.end() || found->second.serial != marked.serial ||
+            found->second.stage != Unfinished::Stage::kMarked)
             continue;
-        const auto done = [this, name](ErrorCode error, const Transactor&) {
-            if (error == ErrorCode::kCoordinatorLoadInProgress) finish_soon(name);
+        const auto done = [this, marked](ErrorCode error, const Transactor&) {
+            if (error == ErrorCode::kCoordinatorLoadInProgress)
+                finish_soon(marked.name, marked.serial);
         };
-        submit(name, {.done = done, .awaits_markers = false});
+        submit(marked.name, {.done = done, .awaits_markers = false});
     }
 }
 

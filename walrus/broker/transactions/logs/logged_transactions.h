@@ -4,6 +4,7 @@
 
 #include <array>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -86,6 +87,11 @@ private:
         std::size_t markers_left = 0;
         std::vector<SharedJob> waiters = {};  // They wait for the markers, oldest first.
     };
+    struct Marked {
+        std::string name;
+        std::uint64_t serial = 0;
+        std::uint64_t due_ms = 0;  // A batch finishes it then, unless a request has done so.
+    };
     struct Log {
         std::map<std::string, Unfinished, std::less<>> unfinished;
         bool has_found_all = false;  // `unfinished` is complete.
@@ -127,7 +133,7 @@ private:
     void on_markers(std::uint32_t number, const std::string& name, std::size_t count);
     // Stores the end of the marked transactions that no request has finished.
     void finish_marked();
-    void finish_soon(const std::string& name);
+    void finish_soon(const std::string& name, std::uint64_t serial);
     void tick();
     void check_memory();
     // Aborts the id's transaction if it has timed out, and responds to overdue requests.
@@ -136,7 +142,7 @@ private:
     MainCore& core_;
     std::array<Log, cluster::kCoordinatorLogs + 1> logs_;  // By number.
     CheckQueue checks_;
-    std::vector<std::string> marked_;  // finish_marked() is scheduled unless this is empty.
+    std::deque<Marked> marked_;  // The oldest first.  finish_marked() is scheduled if there is any.
     TransactionMover mover_;
     LoggedIds ids_;
     // The memory of the metadata and of this broker's logs, as of the last tick.

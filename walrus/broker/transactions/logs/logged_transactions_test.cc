@@ -87,6 +87,42 @@ TEST_F(LoggedTransactionsTest, ATransactionCommitsWhileTheControllerIsCutOff) {
     EXPECT_LT(world_.loop().now_ms() - began_ms, 300U) << "it has waited for an election";
 }
 
+TEST_F(LoggedTransactionsTest, RequestsFailInTimeWhileTheLogLacksItsAckQuorum) {
+    const Transactor who = init("p");
+    write(who, "a", "1");
+    const cluster::NodeId survivor = world_.coordinator("p");
+    TransactionCoordinator& alone = coordinator();
+    world_.network().isolate(survivor);
+    // The first request finds a loaded log, and the second one does not.
+    for (int request = 0; request < 2; ++request) {
+        std::optional<ErrorCode> ended;
+        alone.end(who, true, [&](ErrorCode error, const Transactor&) { ended = error; });
+        world_.run_for(7'000);
+        EXPECT_EQ(ended, ErrorCode::kNotCoordinator);
+    }
+    world_.network().heal_all();
+    ASSERT_TRUE(world_.wait_for_live(3));
+    ASSERT_EQ(end(who, true), ErrorCode::kNone);
+    EXPECT_EQ(committed("a"), Texts{"1"});
+}
+
+TEST_F(LoggedTransactionsTest, TheNextTransactionSavesTheBatchThatFinishesThePreviousOne) {
+    const Transactor who = init("p");
+    const cluster::NodeId at = world_.coordinator("p");
+    const std::string name = cluster::coordinator_log_name(cluster::coordinator_log_number("p"));
+    const cluster::TopicId log = world_.member(at).state().find_topic(name)->id;
+    const auto batches = [&] { return world_.host(at, log).committed_end(log).value().value; };
+    world_.run_for(500);
+    const std::uint64_t before = batches();
+    for (int i = 0; i < 10; ++i) {
+        write(who, "a", "x");
+        ASSERT_EQ(end(who, true), ErrorCode::kNone);
+        world_.run_for(20);
+    }
+    world_.run_for(500);
+    EXPECT_EQ(batches() - before, 2 * 10 + 1U);
+}
+
 // Without transaction.version 2, all transactions of a producer have the same epoch.
 TEST_F(LoggedTransactionsTest, ADelayedMarkerDoesNotEndTheNextTransactionAtAnyLeader) {
     for (const bool has_new_leader : {false, true}) {
