@@ -72,9 +72,14 @@ PARTS = (
         benchmark("compare/usual-three-brokers", "--row maximum* --repetitions 1 --profile"),)),
     single("capacity/controller", 3),
     Part("share-groups", 20, (benchmark("compare/share-groups", "--row unsynced"),)),
-    Part("capacity", 16, (
+    Part("coordinators", 30, (
+        benchmark("compare/offset-commits"),
+        benchmark("compare/share-groups", "--row three* --repetitions 1"),
+        benchmark("capacity/coordinator-spread"),
+        benchmark("capacity/coordinators"))),
+    Part("capacity", 13, (
         *(benchmark(f"capacity/{name}")
-          for name in ("event-loops", "partitions", "coordinators", "cluster")),
+          for name in ("event-loops", "partitions", "cluster")),
         benchmark("capacity/storage", "--row rewrite* --row segment* --row memory*"))),
     Part("object-store", 18, (
         benchmark("capacity/object-store", "--row produce* --row read"),
