@@ -87,10 +87,6 @@ void GroupMover::wake() {
     }
     may_have_images_ = may_have_images_ && images_.group_after("");
     bool has_work = is_any_waiting() || has_transactional_ids(core_.state().data());
-    reports_end_ = reports_end_ || (has_work && core_.member->controller() == core_.self());
-    if (!has_work && std::exchange(reports_end_, false))
-        log(LogLevel::kInfo,
-            "all consumer groups and transactional ids have moved to the coordinator logs");
     for (std::uint32_t log = 1; log <= cluster::kCoordinatorLogs && !has_work; ++log)
         has_work = core_.coordinators->state(log) != nullptr && !core_.log_offsets->is_ready(log);
     if (has_work) schedule(0);
@@ -115,7 +111,13 @@ void GroupMover::run() {
         return schedule(kMoverRetryMs);
     }
     for (std::uint32_t log = 1; log <= cluster::kCoordinatorLogs; ++log) import_pending(log);
-    if (!is_any_waiting() && !has_transactional_ids(core_.state().data())) return;
+    if (!is_any_waiting() && !has_transactional_ids(core_.state().data())) {
+        if (std::exchange(reports_end_, false))
+            log(LogLevel::kInfo,
+                "all consumer groups and transactional ids have moved to the coordinator logs");
+        return;
+    }
+    reports_end_ = reports_end_ || is_controller;
     if (is_controller && core_.loop.now_ms() >= logs_due_ms_) {
         logs_due_ms_ = core_.loop.now_ms() + kMoverRetryMs;
         create_logs();
@@ -158,6 +160,7 @@ void GroupMover::hand_over() {
                               if (alive.expired()) return;
                               is_handing_over_ = false;
                               if (!result || !result->applied() || !has_groups) return;
+                              reports_end_ = true;
                               reached<"live groups move to coordinator logs">();
                               log(LogLevel::kInfo,
                                   "moving the consumer groups and transactional ids from the "
