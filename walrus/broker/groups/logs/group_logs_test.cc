@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "walrus/base/log.h"
 #include "walrus/broker/groups/logs/offset_scan.h"
 #include "walrus/broker/notes.h"
 #include "walrus/broker/testing/test_transactions.h"
@@ -81,6 +82,20 @@ TEST_F(GroupLogsTest, CommitsContinueWhileThereIsNoController) {
     world_.kill(world_.controller());
     ASSERT_TRUE(world_.commit(group, "a", 2));
     EXPECT_EQ(world_.member(coordinator).state().applied_index(), index);
+}
+
+TEST_F(GroupLogsTest, HeartbeatsShowThatTheMetadataIsCurrentWhileTheControllerIsSilent) {
+    const std::string group = group_elsewhere();
+    ClusterBroker& coordinator = world_[world_.coordinator(group)];
+    world_.run_for(500);
+    world_.network().isolate(world_.controller());
+    std::optional<bool> is_current;
+    coordinator.group_router().await({.groups = {group},
+                                      .needs_current_metadata = true,
+                                      .deadline_ms = world_.loop().now_ms() + 1'000},
+                                     [&](bool result) { is_current = result; });
+    world_.run_for(350);
+    EXPECT_EQ(is_current, true);
 }
 
 TEST_F(GroupLogsTest, AnImageOfManyFragmentsIsWholeOrAbsentWheneverItsCoordinatorDies) {
@@ -434,6 +449,18 @@ TEST_F(GroupMoveTest, ManyIdsMoveAndLeaveNothingInTheMetadataWhenTheyExpire) {
     EXPECT_EQ(who.producer, 17);
     EXPECT_EQ(who.epoch, 8);
     EXPECT_TRUE(world_.run_until([&] { return metadata().transaction_notes_bytes == 0; }));
+}
+
+TEST_F(GroupMoveTest, TheControllerLogsTheEndOnce) {
+    ASSERT_TRUE(world_.commit("g", "a", 1));
+    init("p");
+    int ends = 0;
+    set_log_sink([&](LogLevel, std::string_view line) { ends += line.contains("have moved"); });
+    start_move();
+    world_.run_for(5'000);
+    set_log_sink({});
+    EXPECT_TRUE(has_moved());
+    EXPECT_EQ(ends, 1);
 }
 
 TEST_F(GroupMoveTest, BeforeTheMoveOffsetsAreUnstableWhileTheyAreOnTheirWay) {

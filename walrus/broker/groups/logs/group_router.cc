@@ -7,12 +7,14 @@
 #include "walrus/broker/groups/logs/group_mover.h"
 #include "walrus/broker/groups/logs/log_offsets.h"
 #include "walrus/broker/groups/logs/offset_scan.h"
+#include "walrus/cluster/segments/health/cluster_health.h"
 
 namespace walrus::broker {
 
 struct GroupRouter::Wait {
     Needs needs;
     std::function<void(bool)> done;  // It is empty once it has been called.
+    std::uint64_t began_ms = 0;
     enum class Barrier : std::uint8_t {
         kNotAsked,
         kRunning,
@@ -42,7 +44,7 @@ bool GroupRouter::is_settled(std::string_view group) const {
 }
 
 void GroupRouter::await(Needs needs, std::function<void(bool)> done) {
-    check(std::make_shared<Wait>(Wait{std::move(needs), std::move(done)}), 1);
+    check(std::make_shared<Wait>(Wait{std::move(needs), std::move(done), core_.loop.now_ms()}), 1);
 }
 
 bool GroupRouter::is_met(Wait& wait, const std::string& group) {
@@ -62,6 +64,7 @@ bool GroupRouter::is_met(Wait& wait, const std::string& group) {
 
 void GroupRouter::check(const std::shared_ptr<Wait>& wait, std::uint64_t pause_ms) {
     static constexpr std::uint64_t kLongestPauseMs = 16;
+    static constexpr std::uint64_t kHeartbeatsMs = 300;
     using enum Wait::Barrier;
     if (!wait->done) return;
     core_.loop.cancel(std::exchange(wait->timer, 0));
@@ -70,8 +73,13 @@ void GroupRouter::check(const std::shared_ptr<Wait>& wait, std::uint64_t pause_m
     std::size_t unmet = 0;
     for (const std::string& group : needs.groups)
         if (!core_.is_closed && !is_met(*wait, group)) ++unmet;
-    const bool awaits_barrier =
-        needs.needs_current_metadata && (wait->barrier == kNotAsked || wait->barrier == kRunning);
+    // Without a controller, the heartbeats that have arrived since the request replace the barrier.
+    const bool has_heartbeats = core_.loop.now_ms() >= wait->began_ms + kHeartbeatsMs;
+    if (wait->barrier != kNotAsked && has_heartbeats && !core_.is_closed &&
+        core_.cluster_member->health().has_newest_metadata())
+        wait->barrier = kPassed;
+    const bool awaits_barrier = needs.needs_current_metadata && wait->barrier != kPassed &&
+                                (wait->barrier != kFailed || !has_heartbeats);
     if (core_.is_closed || core_.loop.now_ms() >= needs.deadline_ms ||
         (unmet == 0 && !awaits_barrier))
         return std::exchange(wait->done, {})(wait->barrier == kPassed);
@@ -84,7 +92,7 @@ void GroupRouter::check(const std::shared_ptr<Wait>& wait, std::uint64_t pause_m
     if (wait->barrier != kNotAsked || (unmet > 0 && !wait->sees_other_coordinator)) return;
     wait->barrier = kRunning;
     core_.member->read_barrier([this, alive, wait](const Status& status) {
-        wait->barrier = status ? kPassed : kFailed;
+        if (wait->barrier != kPassed) wait->barrier = status ? kPassed : kFailed;
         if (!alive.expired()) check(wait, 1);
     });
 }

@@ -55,12 +55,12 @@ ClusterHealth::ClusterHealth(NodeId self, const ClusterState& state, std::uint32
 void ClusterHealth::on(NodeId from, HealthHeartbeat heartbeat) {
     Broker& broker = brokers_[from];
     if (broker.boot != heartbeat.boot) broker = {.boot = heartbeat.boot};
-    // After a pause, this broker reads complaints about a time in which it sent nothing.  They show
-    // no blocked link, so a complaint may grow only as this broker's own ticks pass.
-    if (const auto own = heartbeat.silent_ticks.find(self_); own != heartbeat.silent_ticks.end()) {
+    // After a pause, this broker reads complaints about a time in which it, and perhaps others,
+    // sent nothing.  They show no blocked link, so a complaint may grow only as its own ticks pass.
+    for (auto& [id, silence] : heartbeat.silent_ticks) {
         const std::uint64_t before =
-            std::max(broker.report.silent_ticks[self_], kReportedSilenceTicks);
-        own->second = std::min(own->second, before + 2 * (ticks_ - broker.heard_at));
+            std::max(broker.report.silent_ticks[id], kReportedSilenceTicks);
+        silence = std::min(silence, before + 2 * (ticks_ - broker.heard_at));
     }
     broker.report = std::move(heartbeat);
     broker.heard_at = ticks_;
@@ -341,6 +341,15 @@ bool ClusterHealth::has_applied(NodeId node, Index index) const {
     const Broker* const broker = find(node);
     const Index applied = broker == nullptr ? 0 : broker->report.applied_index;
     return applied == 0 || applied >= index;  // It is 0 before the first heartbeat.
+}
+
+bool ClusterHealth::has_newest_metadata() const {
+    std::size_t heard = 0;
+    for (const auto& [id, broker] : brokers_) {
+        if (broker.report.applied_index > state_.applied_index()) return false;
+        if (is_fresh(broker) && silent_ticks(id) <= kReportedSilenceTicks) ++heard;
+    }
+    return 2 * heard > members_;
 }
 
 BrokerConditions ClusterHealth::conditions() const {

@@ -79,6 +79,8 @@ public:
     bool may_lead(NodeId node) const;
     // Returns false if the broker reports that it has not applied the metadata up to `index`.
     bool has_applied(NodeId node, Index index) const;
+    // Returns true if a majority has just been heard, and no broker has reported newer metadata.
+    bool has_newest_metadata() const;
     BrokerConditions conditions() const;
     const DiskReports& disks() const { return disks_; }
     // Returns the longest recent disk stall among the brokers that the cluster relies on.

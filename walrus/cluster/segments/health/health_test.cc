@@ -363,6 +363,37 @@ TEST(StuckMetadata, IsReportedByTheBrokerThatIsBehind) {
     EXPECT_EQ(health.sick().at(3).symptom, Symptom::kStuckMetadata);
 }
 
+TEST(PausedBroker, DoesNotBlameTheOnlyBrokerThatWasNotPaused) {
+    TestNodes nodes(3);
+    ClusterHealth health(1, nodes.state(), 30);
+    const HealthHeartbeat usual{.boot = 1, .applied_index = nodes.state().applied_index()};
+    for (int i = 0; i < 50; ++i) {
+        for (const NodeId id : {2U, 3U}) health.on(id, usual);
+        health.tick(true);
+    }
+    HealthHeartbeat complaint = usual;
+    for (std::uint64_t silence = 4; silence < 300; ++silence) {
+        complaint.silent_ticks = {{1, silence}, {2, silence}};
+        health.on(3, complaint);
+    }
+    health.tick(true);
+    EXPECT_TRUE(health.sick().empty());
+}
+
+TEST(NewestMetadata, NeedsAMajorityThatIsNotAhead) {
+    TestNodes nodes(3);
+    ClusterHealth health(1, nodes.state(), 30);
+    const Index applied = nodes.state().applied_index();
+    health.on(2, HealthHeartbeat{.boot = 1, .applied_index = applied});
+    health.tick(false);
+    EXPECT_TRUE(health.has_newest_metadata());
+    for (int i = 0; i < 5; ++i) health.tick(false);
+    EXPECT_FALSE(health.has_newest_metadata());
+    health.on(2, HealthHeartbeat{.boot = 1, .applied_index = applied});
+    health.on(3, HealthHeartbeat{.boot = 1, .applied_index = applied + 1});
+    EXPECT_FALSE(health.has_newest_metadata());
+}
+
 TEST(PausedBroker, DoesNotMistakeItsOwnSilenceForABlockedLink) {
     TestNodes nodes(3);
     ClusterHealth health(3, nodes.state(), 30);
