@@ -20,6 +20,7 @@
 #include "walrus/broker/topics/topic_admin.h"
 #include "walrus/broker/topics/topic_names.h"
 #include "walrus/broker/transactions/logs/logged_transactions.h"
+#include "walrus/broker/transactions/logs/transaction_entries.h"
 #include "walrus/cluster/metadata/group_logs.h"
 #include "walrus/cluster/metadata/racks.h"
 #include "walrus/cluster/metadata/share_state.h"
@@ -340,10 +341,13 @@ void ClusterBroker::new_producer_id(std::function<void(Result<std::int64_t>)> do
         []() -> Result<cluster::CommandBody> {
             return cluster::CommandBody(cluster::InitProducer{});
         },
-        [done = std::move(done)](const Result<cluster::CommandResult>& result) {
+        [done = std::move(done),
+         has_logs = core_.has_group_logs](const Result<cluster::CommandResult>& result) {
             if (!result) return done(result.error());
             if (!result->applied()) return done(command_error("producer", result->outcome));
-            done(static_cast<std::int64_t>(result->producer));
+            // As in Kafka, the ids ascend, whether their producers are transactional or not.
+            done(static_cast<std::int64_t>(has_logs ? logged_producer_id(result->producer, 1)
+                                                    : result->producer));
         });
 }
 

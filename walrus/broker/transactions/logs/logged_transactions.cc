@@ -52,6 +52,10 @@ void LoggedTransactions::apply(Job& job, CoordinatorState& state) {
         decode_logged_transaction(state.get(transactional_id_key(job.name)));
     LoggedTransaction next = stored.transaction.producer != 0 ? stored : unmoved(job.name);
     Transaction& transaction = next.transaction;
+    // The client may have given this request up while it waited for its producer id.  It must then
+    // not fence the client's retry.
+    const bool is_overtaken =
+        job.fresh != 0 && job.former_producer == 0 && transaction.producer != 0;
     job.former_producer = transaction.producer;
     finish_if_marked(log, job.name, transaction);
     if (is_damaged(log, next)) transaction.fence();
@@ -60,6 +64,9 @@ void LoggedTransactions::apply(Job& job, CoordinatorState& state) {
         job.outcome = Job::Outcome::kHeld;
     } else if (job.request.takes_producer && transaction.needs_producer() && job.fresh == 0) {
         job.outcome = Job::Outcome::kNeedsProducer;
+    } else if (is_overtaken) {
+        job.outcome = Job::Outcome::kApplied;
+        job.error = ErrorCode::kCoordinatorLoadInProgress;
     } else {
         job.outcome = Job::Outcome::kApplied;
         if (!transaction.is_unfinished())

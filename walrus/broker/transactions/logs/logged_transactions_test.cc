@@ -106,6 +106,30 @@ TEST_F(LoggedTransactionsTest, RequestsFailInTimeWhileTheLogLacksItsAckQuorum) {
     EXPECT_EQ(committed("a"), Texts{"1"});
 }
 
+TEST_F(LoggedTransactionsTest, AnInitThatWasOvertakenWhileItWaitedForAProducerIdFencesNobody) {
+    init(beside_p("other"));
+    std::vector<ErrorCode> errors;
+    Transactor who;
+    for (int i = 0; i < 2; ++i)
+        coordinator().init({"p"}, 60'000, [&](ErrorCode error, const Transactor& now) {
+            errors.push_back(error);
+            if (error == ErrorCode::kNone) who = now;
+        });
+    ASSERT_TRUE(world_.run_until([&] { return errors.size() == 2; }));
+    EXPECT_EQ(errors, (std::vector{ErrorCode::kNone, ErrorCode::kCoordinatorLoadInProgress}));
+    EXPECT_EQ(who.epoch, 0);
+    write(who, "a", "1");
+}
+
+TEST_F(LoggedTransactionsTest, ProducerIdsAscendWithAndWithoutATransactionalId) {
+    const Transactor first = init("p");
+    std::optional<std::int64_t> second;
+    world_[1].new_producer_id([&](Result<std::int64_t> id) { second = id.value(); });
+    ASSERT_TRUE(world_.run_until([&] { return second.has_value(); }));
+    EXPECT_LT(first.producer, second);
+    EXPECT_LT(second, init("q").producer);
+}
+
 TEST_F(LoggedTransactionsTest, TheNextTransactionSavesTheBatchThatFinishesThePreviousOne) {
     const Transactor who = init("p");
     const cluster::NodeId at = world_.coordinator("p");
