@@ -58,7 +58,9 @@ void CoordinatorRuntime::configure(std::uint32_t number, std::uint32_t target_fa
     const cluster::ClusterData& data = core_.state().data();
     const std::string name = cluster::coordinator_log_name(number);
     const cluster::Topic* const log = core_.state().find_topic(name);
-    const auto config = cluster::coordinator_log_config(data, target_factor);
+    auto config = cluster::coordinator_log_config(data, target_factor);
+    // A log depends on a single replica only while the metadata does.
+    if (config && core_.member->voters().size() > 1) config->min_ack = config->ack_quorum;
     if (!config || (log != nullptr && log->config == *config)) return;
     cluster::CommandBody command;
     if (log != nullptr) {

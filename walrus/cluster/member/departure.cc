@@ -40,7 +40,7 @@ void Departure::tick(std::uint64_t now_ms, bool registered) {
         if (parts_.is_noting() && now_ms < deadline_ms_) return;
         if (!parts_.is_noting()) set_state(cluster::NodeState::kDraining);
     }
-    if (!is_needed()) {
+    if (!is_needed() && !holds_quorum()) {
         if (!parts_.raft.leads()) return finish({});
         parts_.raft.hand_over();
     }
@@ -56,6 +56,14 @@ bool Departure::is_needed() const {
                (last.has_replica(parts_.self.node) &&
                 cluster::leans_on_draining(parts_.state.data(), entry.second));
     });
+}
+
+// A controller of release 0.6.0 demotes no voter for a stop.
+bool Departure::holds_quorum() const {
+    const raft::Raft& raft = parts_.raft.raft();
+    const raft::ConfState& committed = raft.conf_at(raft.log().commit_index());
+    return committed.voters.size() == 2 && committed.is_voter(parts_.self.node) &&
+           raft.leader() != raft::kNobody && parts_.state.has(cluster::Feature::kCoordinatorLogs);
 }
 
 bool Departure::others_live() const {

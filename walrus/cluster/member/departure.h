@@ -42,6 +42,8 @@ public:
 
 private:
     bool is_needed() const;
+    // Returns true while this broker is one of two voters, and the controller can still demote it.
+    bool holds_quorum() const;
     bool others_live() const;
     void set_state(cluster::NodeState state);
     void finish(const Status& status);

@@ -87,6 +87,20 @@ TEST_F(DepartureTest, ABrokerThatCannotRecordItsShutdownDoesNotDrain) {
     EXPECT_EQ(members_[1].state().node(3)->state, cluster::NodeState::kLive);
 }
 
+TEST_F(DepartureTest, EitherOfTwoBrokersLeavesTheQuorumToTheOther) {
+    ASSERT_TRUE(members_.make_cluster({1, 2}));
+    for (const cluster::NodeId id : {2, 1, 1, 2}) {
+        const cluster::NodeId other = 3 - id;
+        ASSERT_TRUE(members_.run_until([&] { return members_[other].voters().size() == 2; }));
+        ASSERT_TRUE(step_aside(id));
+        ASSERT_TRUE(members_.stop(id));
+        members_.run_for(3'000);
+        EXPECT_TRUE(members_.propose(other, cluster::InitProducer{}));
+        ASSERT_TRUE(members_.start(id));
+        ASSERT_TRUE(members_.wait_for_live(2));
+    }
+}
+
 TEST_F(DepartureTest, ALoneMemberJustStops) {
     ASSERT_TRUE(members_.bootstrap(1));
     ASSERT_TRUE(members_.start(1));

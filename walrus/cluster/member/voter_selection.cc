@@ -38,8 +38,13 @@ std::optional<raft::ConfChangeStep> VoterSelection::next_step(
     using cluster::NodeState;
     using enum raft::ConfChangeKind;
     const std::vector<NodeId>& voters = conf.voters;
+    // One of two voters would take the quorum with it when it stops.
+    const bool has_spare = voters.size() == 2 && std::ranges::any_of(voters, [&](NodeId id) {
+                               return has_state(id, NodeState::kLive);
+                           });
     const auto is_leaving = [&](NodeId id) {
-        return leaving.contains(id) || has_state(id, NodeState::kRemoved);
+        return leaving.contains(id) || has_state(id, NodeState::kRemoved) ||
+               (has_spare && has_state(id, NodeState::kDraining));
     };
     if (ready.empty() && voters.size() <= 3 && std::ranges::none_of(voters, is_leaving))
         return std::nullopt;

@@ -34,7 +34,7 @@ std::optional<TopicConfig> coordinator_log_config(const ClusterData& data,
     }
     const std::uint32_t factor = std::min(target_factor, members);
     const std::uint32_t majority = factor / 2 + 1;
-    // Nobody can change a log's config, so two brokers must continue when either of them fails.
+    // Nobody can change a log's config, so one of two brokers must continue when the other stops.
     const std::uint32_t min_ack = factor <= 2 ? 1 : majority;
     if (live < min_ack) return std::nullopt;
     return TopicConfig{.replication_factor = factor,

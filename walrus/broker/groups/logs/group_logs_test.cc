@@ -309,6 +309,23 @@ TEST(GrowingCluster, HasReplicatedItsOffsetsWhenItHasThreeVoters) {
     }
 }
 
+TEST(TwoBrokers, NeverAcknowledgeAnOffsetOnOneDiskAfterACrash) {
+    World world(testing::test_seed());
+    world.make(2);
+    ASSERT_TRUE(world.create(1, {.name = "a"}));
+    for (const cluster::NodeId id : {2, 1}) {
+        ASSERT_TRUE(world.commit("g", "a", id));
+        world.run_for(2'000);
+        world.kill(id);
+        world.start(id);
+        ASSERT_TRUE(world.wait_for_live(2));
+    }
+    ASSERT_TRUE(world.commit("g", "a", 3));
+    const std::string name = cluster::coordinator_log_name(cluster::coordinator_log_number("g"));
+    for (const auto& [number, segment] : world.member(1).state().find_topic(name)->segments)
+        EXPECT_EQ(segment.ack_quorum, 2U);
+}
+
 class ReadFloorsTest : public GroupLogsTest {
 protected:
     ReadFloorsTest() {

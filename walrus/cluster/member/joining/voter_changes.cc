@@ -31,7 +31,8 @@ void VoterChanges::tick(const std::set<cluster::NodeId>& leaving, std::uint64_t 
             {.steps = {{raft::ConfChangeKind::kAddLearner, *leaving.begin()}}}));
     const auto step =
         selection_.next_step(raft_.conf(), raft_.promotable_learners(), leaving, now_ms);
-    if (!step) awaits_logs_since_ms_.reset();
+    // A learner is not ready at every tick, so a missing step must not restart the wait.
+    if (raft_.conf().voters.size() != 2) awaits_logs_since_ms_.reset();
     if (!step || (leaving.empty() && awaits_coordinator_logs(*step, now_ms))) return;
     if (!probe_ || probe_->term != raft_.term() || now_ms - probe_->started_ms >= kProbeLifetimeMs)
         probe_ = Probe{raft_.term(), raft_.heartbeat_round(), raft_.log().commit_index(), now_ms};
