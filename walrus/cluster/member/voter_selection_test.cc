@@ -3,6 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "walrus/cluster/member/test_members.h"
+#include "walrus/cluster/metadata/coordinator_logs.h"
 #include "walrus/cluster/metadata/racks.h"
 #include "walrus/cluster/metadata/test_cluster_state.h"
 
@@ -37,6 +39,20 @@ struct Electorate {
     std::vector<cluster::NodeId> voters;
     VoterSelection selection{metadata.state, 1};
 };
+
+TEST(VoterChangesTest, ALogThatGainsNoReplicaDelaysTheThirdVoterOnlyForAWhile) {
+    TestMembers members(1);
+    ASSERT_TRUE(members.make_cluster({1}));
+    members.create_topic(1, cluster::coordinator_log_name(1), single_config());
+    for (const cluster::NodeId id : {2, 3}) {
+        ASSERT_TRUE(members.join(id, TestMembers::address_of(1)));
+        ASSERT_TRUE(members.start(id));
+    }
+    members.run_for(5'000);
+    EXPECT_EQ(members[1].voters().size(), 2U);
+    members.run_for(7'000);
+    EXPECT_EQ(members[1].voters().size(), 3U);
+}
 
 TEST(VoterSelectionTest, FiveVotersAreSpreadOverTheRacks) {
     EXPECT_THAT(Electorate("aaabbbccc", {1, 2, 3, 4, 5}).settle(),

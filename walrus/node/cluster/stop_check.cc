@@ -119,7 +119,10 @@ std::vector<std::string> StopCheck::replica_reasons() const {
 
 std::vector<std::string> StopCheck::notes() const {
     std::vector<std::string> notes;
-    if (others_ < kLeastOthers)
+    if (others_ == 1 && others_serving_ == 1)
+        notes.emplace_back(
+            "a cluster of 2 continues on the other broker only after a graceful shutdown");
+    else if (others_ < kLeastOthers)
         notes.push_back(fmt::format(
             "a cluster of {} cannot lose a broker, so it is unavailable until this broker is back",
             others_ + 1));
