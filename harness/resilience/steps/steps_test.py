@@ -23,7 +23,7 @@ class Steps(unittest.TestCase):
         """Returns the output and the faults of a run, which `judge` must judge in the same way."""
         (self.work / "s.toml").write_text(f"""name = "s"
             load = {{ durability = "{'quorum-disk' if nodes > 1 else 'process'}", rate = 100 }}
-            phases = {{ warm_up = "0s", steady = "300ms", fault = "0s", healed = "200ms" }}
+            phases = {{ warm_up = "1s", steady = "300ms", fault = "0s", healed = "200ms" }}
             check = {{ final_crash = "none", timeout_multiplier = 4 }}
             fault = [{", ".join("{ " + step + " }" for step in steps)}]
             [[system]]
