@@ -219,7 +219,11 @@ void CheckpointChecker::check_origin(const CheckpointImage& checkpoint, const st
         const PartitionImage* const partition = checkpoint.find(name, index);
         if (partition == nullptr || partition->defect) continue;
         std::string problem = compare_with_origin(partition->range, expected);
-        if (partition->offsets != expected.offsets) problem = "has other group offsets";
+        // A log without a surviving replica loses offsets, but must not change any.
+        const bool has_offsets = checkpoint.written_ms >= offsets_lost_ms_
+                                     ? std::ranges::includes(expected.offsets, partition->offsets)
+                                     : partition->offsets == expected.offsets;
+        if (!has_offsets) problem = "has other group offsets";
         if (!keeps_config(partition->config, expected.config)) problem = "has lost a config";
         if (!problem.empty()) fail("restore-differs", checkpoint, {name, index}, problem);
     }
