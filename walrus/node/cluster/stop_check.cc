@@ -119,7 +119,7 @@ std::vector<std::string> StopCheck::replica_reasons() const {
 
 std::vector<std::string> StopCheck::notes() const {
     std::vector<std::string> notes;
-    if (others_ == 1 && others_serving_ == 1)
+    if (others_ == 1 && others_serving_ == 1 && state_.has(cluster::Feature::kCoordinatorLogs))
         notes.emplace_back(
             "a cluster of 2 continues on the other broker only after a graceful shutdown");
     else if (others_ < kLeastOthers)
