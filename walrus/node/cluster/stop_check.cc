@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "walrus/cluster/metadata/coordinator_logs.h"
 #include "walrus/cluster/metadata/output_status.h"
 
 namespace walrus::node {
@@ -63,6 +64,9 @@ StopCheck::Without StopCheck::without_node(const cluster::Topic& topic,
     const bool is_sealing = segment.state == cluster::SegmentState::kSealing;
     if (!is_sealing && stays_available(topic.config, segment, copies, others_serving_))
         return Without::kGoesOn;
+    // The quorum of such a log falls to one replica when one of two brokers stops gracefully.
+    if (others_ == 1 && cluster::is_coordinator_log(topic))
+        return !is_sealing && copies > 0 ? Without::kGoesOn : Without::kWaits;
     const std::size_t at_best = std::min<std::size_t>(topic.config.replication_factor - 1, others_);
     return stays_available(topic.config, segment, at_best, others_) ? Without::kWaits
                                                                     : Without::kWaitsAlways;

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "walrus/cluster/metadata/cluster_state.h"
+#include "walrus/cluster/metadata/coordinator_logs.h"
 
 namespace walrus::node {
 namespace {
@@ -74,6 +75,20 @@ TEST_F(StopCheckTest, UnsealedCompactionOutputIsNoReasonToWait) {
     create("/compacted/orders@1");
     set(3, cluster::NodeState::kDown);
     EXPECT_THAT(check(1).reasons(), IsEmpty());
+}
+
+TEST_F(StopCheckTest, OneOfTwoMayStopGracefullyWithItsCoordinatorLogs) {
+    set(3, cluster::NodeState::kRemoved);
+    voters_.pop_back();
+    EXPECT_THAT(check(1).notes(), ElementsAre(HasSubstr("is unavailable until")));
+    raise_to_version_9();
+    run(cluster::CreateTopic{cluster::coordinator_log_name(1),
+                             {.replication_factor = 2, .ack_quorum = 2, .min_ack = 2},
+                             on({copy_on(1), copy_on(2)})});
+    EXPECT_THAT(check(1).reasons(), IsEmpty());
+    EXPECT_THAT(check(1).notes(), ElementsAre(HasSubstr("only after a graceful shutdown")));
+    set(2, cluster::NodeState::kDown);
+    EXPECT_THAT(check(1).reasons(), ElementsAre(HasSubstr("@coordinator")));
 }
 
 TEST_F(StopCheckTest, OneOfThreeMayGoAndNoSecondOne) {
