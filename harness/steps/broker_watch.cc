@@ -15,8 +15,17 @@ std::uint64_t cpu_ns_since(std::uint64_t before_ns, pid_t pid) {
 BrokerWatch::BrokerWatch(System& system, PacedClock& clock) : system_(system), clock_(clock) {
     for (const pid_t pid : system.processes()) {
         reset_peak_memory(pid);
-        before_[pid] = {observe_process_totals(std::span(&pid, 1)), process_cpu_ns(pid)};
+        before_[pid].totals = observe_process_totals(std::span(&pid, 1));
     }
+}
+
+void BrokerWatch::start_cpu_clocks() {
+    for (auto& [pid, before] : before_) before.cpu_ns = process_cpu_ns(pid);
+}
+
+void BrokerWatch::stop_cpu_clocks() {
+    for (const pid_t pid : system_.processes())
+        before_[pid].used_cpu_ns = cpu_ns_since(before_[pid].cpu_ns, pid);
 }
 
 Status BrokerWatch::probe(const NodeFacts& broker, const RequestClient& client) {
@@ -51,7 +60,7 @@ BrokerCost BrokerWatch::finish(StepFigures& step) {
         Usage& before = before_[pid];
         ProcessTotals after = observe_process_totals(std::span(&pid, 1));
         const BrokerCost cost = broker_cost_between(before.totals, after);
-        const std::uint64_t cpu_ns = cpu_ns_since(before.cpu_ns, pid);
+        const std::uint64_t cpu_ns = before.used_cpu_ns;
         sum.cpu_ns += cpu_ns;
         sum.compiler_cpu_ns += cost.compiler_cpu_ns;
         sum.written_bytes += cost.written_bytes;

@@ -22,13 +22,19 @@ public:
 
     // Pings the broker every few milliseconds until finish(), to find its longest stall.
     Status probe(const NodeFacts& broker, const RequestClient& client);
-    // Adds the costs since the construction to `step`, and returns their sum over the brokers.
+    // These two bound the measurement of CPU time.  Reading the other costs of many brokers takes
+    // long on a busy host, and their CPU time meanwhile does not belong to the step.
+    void start_cpu_clocks();
+    void stop_cpu_clocks();
+    // Adds the costs since the construction to `step`, and returns their sum over the brokers.  The
+    // CPU clocks must have been stopped.
     BrokerCost finish(StepFigures& step);
 
 private:
     struct Usage {
         ProcessTotals totals;
         std::uint64_t cpu_ns = 0;  // It is more precise than that of the totals.
+        std::uint64_t used_cpu_ns = 0;
     };
 
     System& system_;

@@ -65,10 +65,12 @@ public:
         for (const std::uint32_t node : nodes_in(State::kRunning))
             if (step.stalls) WALRUS_RETURN_IF_ERROR(watch.probe(nodes_->facts(node), client_));
         const ResourceTotals before = observe_step(step);
+        watch.start_cpu_clocks();
         const std::uint64_t begin_ns = clock_.monotonic_ns();
         WALRUS_RETURN_IF_ERROR(act(step));
         WALRUS_RETURN_IF_ERROR(send_and_wait(step, begin_ns));
         const std::uint64_t time_ns = clock_.monotonic_ns() - begin_ns;
+        watch.stop_cpu_clocks();
         const auto beside = bystander.finish(kernel_clock().monotonic_ns());
         if (!beside) return beside.error();
         StepFigures figures{step.name,
@@ -134,7 +136,9 @@ public:
         constexpr int kIdleWindows = 300;
         for (int window = 0; window < kIdleWindows; ++window) {
             BrokerWatch watch(system_, clock_);
+            watch.start_cpu_clocks();
             clock_.wait_until(clock_.monotonic_ns() + kIdleWindowNs);
+            watch.stop_cpu_clocks();
             StepFigures unused;
             if (watch.finish(unused).cpu_ns < kIdleWindowNs / 10) return;
         }
