@@ -31,6 +31,7 @@ walrus_room(broker
           remote/tiering_plan.h remote/bucket_owner.h remote/location_check.h remote/offloader.h
           remote/checkpoint_reader.h remote/extent_damage.h remote/topic_restorer.h
           remote/upkeep/checkpoint_expiry.h remote/upkeep/recaller.h remote/writer_fence.h
+          remote/offset_refill.h
           share/share_config.h share/share_context.h share/share_coordinator.h share/share_group.h
           share/share_groups.h share/share_options.h share/share_request.h share/share_sessions.h
           share/state_writer.h groups/group_operations.h share/state_client.h
@@ -84,7 +85,7 @@ walrus_room(broker
   COLD_SOURCES
           groups/migration/classic_members.cc groups/migration/consumer_protocol.cc
           groups/migration/protocol_change.cc remote/bucket_owner.cc remote/checkpoint_reader.cc
-          remote/extent_damage.cc remote/location_check.cc remote/restore.cc
+          remote/extent_damage.cc remote/location_check.cc remote/offset_refill.cc remote/restore.cc
           remote/topic_restorer.cc remote/topics/history_loader.cc remote/topics/stored_topic.cc
           remote/upkeep/bucket_scrubber.cc remote/upkeep/checkpoint_expiry.cc
           remote/upkeep/object_rewrite.cc remote/upkeep/recaller.cc
@@ -120,7 +121,7 @@ walrus_room(broker
           remote/bucket_safety_test.cc remote/bucket_test.cc remote/extent_cache_test.cc
           remote/object_format_test.cc remote/restore_test.cc remote/tiering_test.cc
           remote/topics/topic_restore_test.cc remote/upkeep/upkeep_test.cc
-          remote/writer_fence_test.cc
+          remote/offset_refill_test.cc remote/writer_fence_test.cc
           coordinator/coordinator_state_test.cc share/continued_states_test.cc
           share/share_test.cc groups/group_operations_test.cc cluster_notebook_test.cc
           compaction/lost_outputs_test.cc compaction/compaction_plan_test.cc

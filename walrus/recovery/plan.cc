@@ -9,6 +9,7 @@
 #include "walrus/base/defect.h"
 #include "walrus/broker/notes.h"
 #include "walrus/broker/remote/bucket.h"
+#include "walrus/broker/remote/checkpoint_writer.h"
 #include "walrus/broker/topics/topic_names.h"
 #include "walrus/broker/transactions/transaction.h"
 #include "walrus/cluster/member/min_in_sync_restorer.h"
@@ -217,7 +218,13 @@ private:
         }
         if (log != nullptr && begin < std::min(end, log->end()))
             report_.has_losses_in_checkpoints = true;
-        if (begin < end) add_range(report_.losses, range_of(*partition, begin, end, is_certain));
+        if (begin >= end) return;
+        add_range(report_.losses, range_of(*partition, begin, end, is_certain));
+        if (!is_certain || !cluster::is_coordinator_log(stored)) return;
+        // The brokers read the bucket, because this plan must not depend on it.
+        cluster::request_offset_refill(data_, stored, index_);
+        report_.offsets_checkpoint_ms =
+            broker::last_checkpoint(data_).value_or(broker::LastCheckpoint()).wall_ms;
     }
 
     static LostRange range_of(const Topic& partition, Offset begin, Offset end, bool is_certain) {

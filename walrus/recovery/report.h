@@ -45,6 +45,9 @@ struct Report {
     std::uint64_t aborted_transactions = 0;
     // The coordinator logs have further open transactions, if any, and abort them at their start.
     bool has_uncounted_transactions = false;
+    // If coordinator logs are lost, their groups get the offsets of a checkpoint that is at least
+    // this recent.  It is 0 if no log is lost, or if the cluster has no checkpoint.
+    std::uint64_t offsets_checkpoint_ms = 0;
     // Some lost records were uploaded after an open transaction that the metadata does not list, so
     // only a restore can read them.
     bool has_losses_in_checkpoints = false;

@@ -100,8 +100,11 @@ Status load_cuts(objectstore::ObjectStore& store, CheckpointId id,
 
 }  // namespace
 
-std::optional<LastCheckpoint> last_checkpoint(const cluster::ClusterState& state) {
-    const std::vector<std::string> words = split_words(state.note(kLastCheckpointNote).text);
+std::optional<LastCheckpoint> last_checkpoint(const cluster::ClusterData& data,
+                                              const std::string& entry) {
+    const auto note = data.notes.find(entry);
+    if (note == data.notes.end()) return std::nullopt;
+    const std::vector<std::string> words = split_words(note->second.text);
     const auto name = words.size() < 2 ? std::nullopt : parse_remote_name(words[0]);
     if (!name) return std::nullopt;
     return LastCheckpoint{name->id, leading_number(words[1])};
@@ -166,7 +169,7 @@ void CheckpointWriter::cut() {
         for (const auto& [id, entry] : pending_)
             if (entry.is_offline && has_unstable_extents(core_.state().data().remote_log(id)))
                 earlier->try_emplace(id);
-        const std::optional<LastCheckpoint> last = last_checkpoint(core_.state());
+        const std::optional<LastCheckpoint> last = last_checkpoint(core_.state().data());
         if (earlier->empty() || !last) return begin_round();
         run([&store = remote_.store(), id = last->id,
              earlier] { return load_cuts(store, id, *earlier); },
@@ -392,7 +395,8 @@ void CheckpointWriter::write_manifest() {
     manifest_.end_index = core_.state().applied_index();
     const std::uint64_t incomplete = manifest_.incomplete_count;
     const std::vector<cluster::Note> notes{
-        {kLastCheckpointNote, fmt::format("{} {}", remote_name(manifest_.id), manifest_.wall_ms)},
+        {cluster::kLastCheckpointNote,
+         fmt::format("{} {}", remote_name(manifest_.id), manifest_.wall_ms)},
         {kPartialCheckpointNote,
          incomplete == 0 ? ""
                          : fmt::format("{} {}", incomplete,

@@ -17,7 +17,6 @@
 namespace walrus::broker {
 
 // The metadata entries through which every broker knows about checkpoints.
-inline constexpr const char* kLastCheckpointNote = "cluster/object-store/checkpoint";
 inline constexpr const char* kCheckpointProgressNote = "cluster/object-store/progress";
 inline constexpr const char* kCheckpointRequestNote = "cluster/object-store/request";
 // If the last checkpoint is partial, this entry has the number of incomplete partitions, a space
@@ -28,7 +27,9 @@ struct LastCheckpoint {
     CheckpointId id = 0;
     std::uint64_t wall_ms = 0;
 };
-std::optional<LastCheckpoint> last_checkpoint(const cluster::ClusterState& state);
+// Parses cluster::kLastCheckpointNote, or an entry with a copy of its text.
+std::optional<LastCheckpoint> last_checkpoint(
+    const cluster::ClusterData& data, const std::string& entry = cluster::kLastCheckpointNote);
 
 // Used on the controller's main loop.  It stops silently when it is destroyed.
 class CheckpointWriter : public std::enable_shared_from_this<CheckpointWriter> {

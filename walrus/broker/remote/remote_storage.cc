@@ -7,6 +7,7 @@
 
 #include "walrus/base/log.h"
 #include "walrus/base/text.h"
+#include "walrus/broker/groups/logs/log_offsets.h"
 #include "walrus/broker/outcomes.h"
 #include "walrus/broker/remote/bucket_owner.h"
 #include "walrus/broker/remote/partition_cuts.h"
@@ -44,13 +45,15 @@ RemoteStorage::RemoteStorage(MainCore& core, TransactionCoordinator& transaction
       location_(core),
       jobs_(core.loop, remote_.options().run_upload),
       checks_(core.loop, remote_.options().run_download),
-      fence_(core, checks_) {}
+      fence_(core, checks_),
+      refill_(core, checks_) {}
 
 void RemoteStorage::close() {
     controller_changed();
     uploader_.close();
     location_.close();
     fence_.close();
+    refill_.close();
     jobs_.stop();
     checks_.stop();
 }
@@ -87,6 +90,7 @@ void RemoteStorage::tick() {
     // Until this run is registered, the broker is replaying old metadata.
     const cluster::Node* const self = core_.state().node(core_.self());
     if (self == nullptr || self->boot != core_.member->self().boot) return;
+    refill_.tick();
     const std::optional<BucketClaim> claim = own_claim();
     if (claim) {
         if (!claim->is_clone) poll_challenge(*claim);
@@ -204,7 +208,7 @@ void RemoteStorage::commit_note(cluster::Note note, const StatusCallback& done) 
 bool RemoteStorage::is_checkpoint_due() const {
     const std::uint64_t interval_ms = remote_.options().checkpoint_interval_ms;
     if (interval_ms == 0) return false;
-    const std::optional<LastCheckpoint> last = last_checkpoint(core_.state());
+    const std::optional<LastCheckpoint> last = last_checkpoint(core_.state().data());
     // After a recovery or a fence, another cluster may have deleted objects of this metadata.
     if (last && cluster::generation_of(last->id) != own_claim()->generation)
         return cleaner_->has_swept();
@@ -303,7 +307,8 @@ RemoteStatus RemoteStorage::status() const {
     // The notes of earlier checkpoints stay in the metadata when checkpoints are turned off.
     const bool is_turned_off = status.checkpoint_interval_ms == 0 && own_claim();
     if (is_turned_off) status.checkpoint_progress.clear();
-    if (const std::optional<LastCheckpoint> last = last_checkpoint(state); last && !is_turned_off) {
+    if (const std::optional<LastCheckpoint> last = last_checkpoint(state.data());
+        last && !is_turned_off) {
         status.last_checkpoint = remote_name(last->id);
         status.last_checkpoint_ms = last->wall_ms;
         status.last_checkpoint_index = cluster::index_of(last->id);
@@ -393,6 +398,11 @@ void RemoteStorage::release_earlier(const std::function<void(Result<std::size_t>
     const std::optional<BucketClaim> claim = own_claim();
     if (!claim) return done(without_claim("release earlier generations of"));
     if (const Status agreed = location_.may_write(); !agreed) return done(agreed.error());
+    for (std::uint32_t log = 1; log <= cluster::kCoordinatorLogs; ++log)
+        if (core_.log_offsets->awaits_refill(log))
+            return done(Error{Errc::kBusy,
+                              "cannot release the earlier generations: a lost coordinator log "
+                              "still waits for their offsets; try again in a few seconds"});
     checks_.run([&store = remote_.store(), own = *claim,
                  needs_own = remote_.options().checkpoint_interval_ms !=
                              0] { return release_earlier_generations(store, own, needs_own); },

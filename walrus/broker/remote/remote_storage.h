@@ -10,6 +10,7 @@
 #include "walrus/broker/remote/checkpoint_writer.h"
 #include "walrus/broker/remote/cleaner.h"
 #include "walrus/broker/remote/location_check.h"
+#include "walrus/broker/remote/offset_refill.h"
 #include "walrus/broker/remote/remote_status.h"
 #include "walrus/broker/remote/topic_restorer.h"
 #include "walrus/broker/remote/uploader.h"
@@ -90,6 +91,7 @@ private:
     member::Jobs jobs_;
     member::Jobs checks_;
     WriterFence fence_;
+    OffsetRefill refill_;
     bool is_claiming_ = false;
     std::shared_ptr<CheckpointWriter> checkpoint_;
     std::shared_ptr<Cleaner> cleaner_;

@@ -118,7 +118,7 @@ bool WriterFence::is_directory_copied() const {
 WriterFence::HighestIndexes WriterFence::own_indexes() const {
     const cluster::ClusterState& state = core_.state();
     return {state.applied_index(), std::max(state.note(kCheckpointProgressNote).version,
-                                            state.note(kLastCheckpointNote).version)};
+                                            state.note(cluster::kLastCheckpointNote).version)};
 }
 
 void WriterFence::look_for_original() {

@@ -49,6 +49,7 @@ inline constexpr auto kEntryClasses = [] {
         {"cluster/decommission/", kCluster, kInShards},
         {"cluster/group-logs", kCluster},
         {"cluster/group-operation", kCluster, kInShards},
+        {"cluster/lost-offsets/", kCluster},
         {"cluster/lowered-", kCluster, kInShards},
         {"cluster/memory/", kCluster},
         {"cluster/object-store", kCluster, kInShards},

@@ -16,6 +16,15 @@ inline constexpr const char* kGroupLogsNote = "cluster/group-logs";
 
 bool has_group_logs(const ClusterData& data);
 
+// Such an entry exists while a log that has lost a whole segment waits for the offsets of the
+// checkpoints.  It has the text that kLastCheckpointNote had at the loss.
+inline constexpr std::string_view kLostOffsetsNotes = "cluster/lost-offsets/";
+inline std::string lost_offsets_note(std::uint32_t log) {
+    return std::string(kLostOffsetsNotes) + std::to_string(log);
+}
+// Writes that entry, if the partition is a coordinator log and the cluster has a checkpoint.
+void request_offset_refill(ClusterData& data, const Topic& partition, Index index);
+
 // Stands for the committed offsets of the coordinator logs in a partition with walrus.reclaim.read.
 struct ReadFloor {
     static constexpr Offset kNoGroup{UINT64_MAX};

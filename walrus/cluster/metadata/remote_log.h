@@ -105,6 +105,8 @@ struct TopicRestore {
 inline constexpr std::size_t kMaxTopicRestores = 64;
 inline constexpr std::size_t kMaxProducerStateBytes = 32 << 10;
 
+// This metadata entry has the name and the time of the last checkpoint.
+inline constexpr const char* kLastCheckpointNote = "cluster/object-store/checkpoint";
 // The controller writes this metadata entry after it has found a checkpoint deleted, and before it
 // deletes that checkpoint's objects.
 inline constexpr const char* kCleanupFenceNote = "cluster/object-store/cleanup";

@@ -24,7 +24,7 @@ public:
           core_(core),
           source_(source),
           is_presence_only_(is_presence_only),
-          last_(broker::last_checkpoint(core.state())) {}
+          last_(broker::last_checkpoint(core.state().data())) {}
 
     void start(std::optional<broker::CheckpointId> wanted) {
         operation_->run([this, wanted] { return load(wanted); },

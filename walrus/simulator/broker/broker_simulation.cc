@@ -189,6 +189,8 @@ std::uint32_t run_with_random_faults(const SimulationOptions& options, BrokerClu
     std::optional<Disaster> disaster;
     if (options.ends_in_disaster && !context.violation()) {
         disaster.emplace(cluster);
+        if (bucket != nullptr)
+            await_progress(context, [&] { return bucket->check_refills(cluster); });
         await_progress(context, [&] { return disaster->finish(); });
         cluster.stop_clients();
     }

@@ -277,6 +277,28 @@ class Restore(BucketCase):
         self.assertEqual([offset for offset, _, _ in read(self.nodes[survivor].kafka, "t")],
                          [*range(1, 10)])
 
+    def test_a_recovery_takes_the_offsets_of_lost_coordinator_logs_from_the_bucket(self) -> None:
+        for number in range(1, 6):
+            self.broker(number)
+        self.create(1, "t", {})
+        self.fill(1, "t", range(20))
+        groups = {f"group-{offset}": offset for offset in range(1, 17)}
+        for group, offset in groups.items():
+            consumer = consumer_of(self.nodes[1].kafka, group)
+            consumer.commit(offsets=[TopicPartition("t", 0, offset)], asynchronous=False)
+            consumer.close()
+        self.checkpoint(1)
+        for node in self.nodes.values():
+            node.kill()
+        with mock.patch.dict(os.environ, KEYS):
+            report = self.cli(1, "--yes", "cluster", "recover", f"--data-dir={self.data_dir}",
+                              "--node-id=1")
+        self.assertRegex(report, r"@coordinator .* lost: no surviving replica")
+        self.assertIn("gets its offsets from the checkpoint of", report)
+        self.nodes[1].start()
+        self.assertEqual({group: committed_offset(self.nodes[1].kafka, group, "t")
+                          for group in groups}, groups)
+
     def test_an_empty_bucket_is_not_restored(self) -> None:
         done = run_walrusd(f"--data-dir={self.data_dir}", *ANY_PORTS, *self.bucket.flags, RESTORE,
                            **KEYS)

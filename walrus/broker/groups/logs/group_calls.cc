@@ -19,6 +19,11 @@ constexpr std::size_t kOffsetPageBytes = 32 << 10;
 // all earlier operations.
 template <class Answer, class Read>
 void respond_from_log(MainCore& core, std::uint32_t log, Read read, const CallResponder& respond) {
+    if (!core.is_closed && core.log_offsets->awaits_refill(log)) {
+        Answer answer;
+        answer.error = Error{Errc::kBusy, "it waits for the offsets of the last checkpoint"};
+        return respond(encode_answer(answer));
+    }
     const auto on_round = [&core, log, read = std::move(read), respond](const Status& status) {
         Answer answer;
         const CoordinatorState* const state = status ? core.coordinators->state(log) : nullptr;

@@ -127,6 +127,19 @@ void import_offsets(CoordinatorState& log, std::string_view group,
         log.put(partition_key(prefix, partition), encode_offset(committed));
 }
 
+void refill_offsets(CoordinatorState& log, std::string_view group,
+                    std::span<const PartitionOffset> offsets, std::uint64_t wall_ms) {
+    const std::string prefix = group_prefix(GroupEntryKind::kOffset, group);
+    for (auto [partition, committed] : offsets) {
+        std::string key = partition_key(prefix, partition);
+        const std::string_view stored = log.get(key);
+        if (!stored.empty() && decode_offset(stored).commit_time_ms >= committed.commit_time_ms)
+            continue;
+        committed.commit_time_ms = wall_ms;
+        log.put(std::move(key), encode_offset(committed));
+    }
+}
+
 void commit_offsets(CoordinatorState& log, std::string_view group,
                     std::span<const PartitionOffset> offsets) {
     import_offsets(log, group, offsets);

@@ -61,6 +61,10 @@ CommittedOffset decode_offset(std::string_view value);
 // Stores the offsets, and keeps the pending offsets.
 void import_offsets(CoordinatorState& log, std::string_view group,
                     std::span<const PartitionOffset> offsets);
+// Stores the offsets that were committed after those that the log has.  They get the commit time
+// `wall_ms`, so that they do not expire before the group's members return.
+void refill_offsets(CoordinatorState& log, std::string_view group,
+                    std::span<const PartitionOffset> offsets, std::uint64_t wall_ms);
 // Stores the offsets, and discards the pending offsets of their partitions.
 void commit_offsets(CoordinatorState& log, std::string_view group,
                     std::span<const PartitionOffset> offsets);

@@ -88,7 +88,8 @@ void GroupMover::wake() {
     may_have_images_ = may_have_images_ && images_.group_after("");
     bool has_work = is_any_waiting() || has_transactional_ids(core_.state().data());
     for (std::uint32_t log = 1; log <= cluster::kCoordinatorLogs && !has_work; ++log)
-        has_work = core_.coordinators->state(log) != nullptr && !core_.log_offsets->is_ready(log);
+        has_work =
+            core_.coordinators->state(log) != nullptr && !core_.log_offsets->has_imported(log);
     if (has_work) schedule(0);
 }
 
@@ -173,7 +174,7 @@ void GroupMover::hand_over() {
 // A transaction cannot finish before the log has handled its marker, which is after this import.
 // The metadata keeps it until then.
 void GroupMover::import_pending(std::uint32_t log) {
-    if (core_.coordinators->state(log) == nullptr || core_.log_offsets->is_ready(log) ||
+    if (core_.coordinators->state(log) == nullptr || core_.log_offsets->has_imported(log) ||
         !importing_.insert(log).second)
         return;
     const auto operation = [this, log](CoordinatorState& state) {

@@ -12,6 +12,7 @@
 #include "walrus/broker/groups/group_types.h"
 #include "walrus/broker/groups/logs/group_mover.h"
 #include "walrus/broker/groups/logs/read_floors.h"
+#include "walrus/cluster/metadata/group_logs.h"
 #include "walrus/cluster/metadata/metadata_size.h"
 
 namespace walrus::broker {
@@ -25,8 +26,20 @@ Error group_log_is_loading() {
 
 // --- coordinating ---
 
-bool LogOffsets::is_ready(std::uint32_t log) const {
+bool LogOffsets::has_imported(std::uint32_t log) const {
     return core_.coordinators->state(log) != nullptr && has_imported_.at(log);
+}
+
+// Without an object store nothing can be refilled.  That is the way out if the bucket is lost too.
+bool LogOffsets::awaits_refill(std::uint32_t log) const {
+    if (core_.options.remote == nullptr) return false;
+    const cluster::ClusterData& data = core_.state().data();
+    if (std::exchange(lost_index_, data.applied_index) != data.applied_index) {
+        const auto first = data.notes.lower_bound(cluster::kLostOffsetsNotes);
+        has_lost_logs_ =
+            first != data.notes.end() && first->first.starts_with(cluster::kLostOffsetsNotes);
+    }
+    return has_lost_logs_ && data.notes.contains(cluster::lost_offsets_note(log));
 }
 
 Status LogOffsets::coordinates(std::string_view group) const {

@@ -42,7 +42,10 @@ public:
     // Fails with kBusy if that is the case for any log that this broker leads.
     Status has_loaded_all() const;
     // Returns true if this broker has loaded the log, and the log has the older pending offsets.
-    bool is_ready(std::uint32_t log) const;
+    bool has_imported(std::uint32_t log) const;
+    // Returns true while the log waits for the offsets of a checkpoint, after a loss.
+    bool awaits_refill(std::uint32_t log) const;
+    bool is_ready(std::uint32_t log) const { return has_imported(log) && !awaits_refill(log); }
 
     void commit(std::string_view group, std::vector<PartitionOffset> offsets, StatusCallback done);
     void forget_group(std::string_view group, StatusCallback done);
@@ -113,6 +116,9 @@ private:
     std::multimap<std::string, std::vector<cluster::TopicId>, std::less<>> adding_;
     cluster::Index limit_index_ = 0;  // The applied index at which `limit_bytes_` was read.
     std::uint64_t limit_bytes_ = 0;
+    mutable cluster::Index lost_index_ =
+        0;  // The applied index at which `has_lost_logs_` was read.
+    mutable bool has_lost_logs_ = false;
     mutable PendingAudit audit_{core_};  // Reading pending offsets starts their audit.
     net::Seldom log_limiter_;
 };

@@ -13,6 +13,7 @@
 #include "walrus/base/log.h"
 #include "walrus/base/text.h"
 #include "walrus/client/cli/print.h"
+#include "walrus/client/cli/start_position.h"
 #include "walrus/env/posix_env.h"
 #include "walrus/recovery/recovery.h"
 
@@ -117,6 +118,8 @@ Json recovery_json(const recovery::Report& report) {
             {"unverified_in_object_store", ranges_json(report.unverified)},
             {"object_store_error", report.object_store_error},
             {"has_losses_in_checkpoints", report.has_losses_in_checkpoints},
+            {"offsets_checkpoint_ms",
+             report.offsets_checkpoint_ms == 0 ? Json() : Json(report.offsets_checkpoint_ms)},
             {"lowered_min_insync_partitions", report.lowered_min_in_sync},
             {"cleared_assignments", report.cleared_assignments},
             {"aborted_transactions",
@@ -139,7 +142,14 @@ void print_recovery_ranges(const Context& context, const recovery::Report& repor
         add(range,
             range.is_certain ? "lost: no surviving replica" : "may be lost, if any were written");
     table.print(context);
-    if (std::ranges::contains(report.losses, "@coordinator", &recovery::LostRange::topic))
+    if (report.offsets_checkpoint_ms != 0)
+        print_line(
+            "The topic @coordinator has the committed offsets and the transactions. If a group's "
+            "log has no surviving replica, the group gets its offsets from the checkpoint of {} "
+            "or a later one, and its consumers repeat the records since then. Start the brokers "
+            "with their object_store.",
+            format_time(static_cast<std::int64_t>(report.offsets_checkpoint_ms)));
+    else if (std::ranges::contains(report.losses, "@coordinator", &recovery::LostRange::topic))
         print_line(
             "The topic @coordinator has the committed offsets and the transactions. A group loses "
             "all its offsets if its log has no surviving replica, so compare `walrus-cli groups "

@@ -4,7 +4,10 @@
 #include <ranges>
 #include <utility>
 
+#include "walrus/base/text.h"
 #include "walrus/cluster/metadata/apply/apply.h"
+#include "walrus/cluster/metadata/coordinator_logs.h"
+#include "walrus/cluster/metadata/group_logs.h"
 #include "walrus/cluster/metadata/placement.h"
 #include "walrus/cluster/metadata/topics/replacement_log.h"
 
@@ -216,6 +219,16 @@ void forget_extents(ClusterData& data, TopicId topic, Offset from, Index index) 
     const Topic& partition = std::as_const(data).topics.at(topic);
     if (partition.has_remote_history) from = std::max(from, partition.first().base);
     truncate_remote_log(data, topic, from, index);
+}
+
+void request_offset_refill(ClusterData& data, const Topic& partition, Index index) {
+    if (!is_coordinator_log(partition)) return;
+    const std::string name = lost_offsets_note(static_cast<std::uint32_t>(
+        leading_number(std::string_view(partition.name).substr(kCoordinatorLogPrefix.size()))));
+    // An unfinished refill still needs the checkpoints from before the earlier loss.
+    const auto& notes = std::as_const(data).notes;
+    const auto source = notes.find(notes.contains(name) ? name : kLastCheckpointNote);
+    if (source != notes.end()) apply_body(data, index, SetNotes{{{name, source->second.text}}});
 }
 
 void keep_uploaded_records(ClusterData& data, TopicId topic, Offset from, Offset to, Index index) {

@@ -3,6 +3,7 @@
 #include <iterator>
 
 #include "walrus/cluster/metadata/apply/apply.h"
+#include "walrus/cluster/metadata/group_logs.h"
 #include "walrus/cluster/metadata/mutants.h"
 #include "walrus/cluster/metadata/placement.h"
 #include "walrus/cluster/metadata/segment_list.h"
@@ -259,6 +260,7 @@ CommandResult apply_body(ClusterData& data, Index index, const UncleanSeal& comm
     segment.lost_records = end - command.content.length;
     // A sealed segment keeps its end, so no offset will be assigned again.
     if (!is_version_7 || !is_sealed) keep_what_follows(data, *target.topic, index);
+    if (nothing_left) request_offset_refill(data, *target.topic, index);
     keep_uploaded_records(data, command.key.topic, segment.base + segment.length, segment.end(),
                           index);
     return target.result;

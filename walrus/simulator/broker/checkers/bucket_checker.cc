@@ -5,6 +5,7 @@
 
 #include "walrus/broker/remote/remote_context.h"
 #include "walrus/broker/remote/restore.h"
+#include "walrus/cluster/metadata/group_logs.h"
 #include "walrus/simulator/broker/operator/admin_client.h"
 
 namespace walrus::broker_sim {
@@ -149,6 +150,17 @@ std::string BucketChecker::check_checkpoints(BrokerCluster& cluster) {
     if (!awaited_.empty()) return awaited_;
     for (const auto& [id, topic] : cluster.first_member().member().state().data().topics)
         if (topic.has_remote_history) context_.count("partitions with remote history");
+    return "";
+}
+
+std::string BucketChecker::check_refills(BrokerCluster& cluster) {
+    const auto& notes = cluster.first_member().member().state().data().notes;
+    if (const auto lost = notes.lower_bound(cluster::kLostOffsetsNotes);
+        lost != notes.end() && lost->first.starts_with(cluster::kLostOffsetsNotes))
+        refilling_ms_ = context_.now_ms();
+    if (refilling_ms_ != 0 && images_.back().began_ms <= refilling_ms_)
+        return "no checkpoint follows the refill of the lost coordinator logs";
+    check_new_images();
     return "";
 }
 

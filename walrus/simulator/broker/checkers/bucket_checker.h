@@ -27,12 +27,14 @@ public:
     // Returns the checkpoints that the bucket has now.
     std::vector<const CheckpointImage*> kept() const;
 
-    // These three return what they still wait for, or "" when they have finished.
+    // These four return what they still wait for, or "" when they have finished.
     // Waits until the records are on the disks or only in the bucket, as their configs require.
     std::string check_placement(BrokerCluster& cluster) const;
     // Waits for a complete checkpoint that begins after the first call, and checks all checkpoints.
     // With a short erasure deadline, it also waits until the deleted records have left the bucket.
     std::string check_checkpoints(BrokerCluster& cluster);
+    // Waits until the lost coordinator logs are refilled, and checks a checkpoint from after that.
+    std::string check_refills(BrokerCluster& cluster);
     // Deletes the topics, and waits until the bucket has no records.
     std::string finish(BrokerCluster& cluster);
 
@@ -60,6 +62,7 @@ private:
     // The keys that each manifest needs.
     std::map<std::string, std::set<std::string>> needed_;
     std::uint64_t at_rest_ms_ = UINT64_MAX;
+    std::uint64_t refilling_ms_ = 0;  // When check_refills() has last found a lost log.
     std::string awaited_ = "no checkpoint completes";  // The result of check_checkpoints().
     std::uint64_t next_deletion_ms_ = 0;
 };

@@ -99,7 +99,6 @@ void CheckpointChecker::check_transactions(const CheckpointImage& checkpoint,
         if (fate.has_present && fate.has_absent)
             context_.fail("checkpoint-atomicity", "checkpoint {} has a part of transaction {}",
                           broker::remote_name(checkpoint.id), transaction->number);
-    if (checkpoint.written_ms >= offsets_lost_ms_) return;
     for (TransactionChecker* const checker : transactions_) {
         const TopicImage* const topic = checkpoint.find(checker->topic());
         if (topic == nullptr) continue;
@@ -190,7 +189,6 @@ void CheckpointChecker::check_records(const CheckpointImage& checkpoint, const s
 
 void CheckpointChecker::check_commits(const CheckpointImage& checkpoint, const std::string& name,
                                       const TopicModel& past) {
-    if (checkpoint.written_ms >= offsets_lost_ms_) return;
     for (const auto& [index, partition] : checkpoint.find(name)->partitions) {
         if (partition.defect) continue;
         const std::uint64_t offset =
@@ -219,11 +217,7 @@ void CheckpointChecker::check_origin(const CheckpointImage& checkpoint, const st
         const PartitionImage* const partition = checkpoint.find(name, index);
         if (partition == nullptr || partition->defect) continue;
         std::string problem = compare_with_origin(partition->range, expected);
-        // A log without a surviving replica loses offsets, but must not change any.
-        const bool has_offsets = checkpoint.written_ms >= offsets_lost_ms_
-                                     ? std::ranges::includes(expected.offsets, partition->offsets)
-                                     : partition->offsets == expected.offsets;
-        if (!has_offsets) problem = "has other group offsets";
+        if (partition->offsets != expected.offsets) problem = "has other group offsets";
         if (!keeps_config(partition->config, expected.config)) problem = "has lost a config";
         if (!problem.empty()) fail("restore-differs", checkpoint, {name, index}, problem);
     }

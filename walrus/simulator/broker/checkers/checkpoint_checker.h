@@ -27,8 +27,6 @@ public:
     bool is_watched(const std::string& topic) const;
     // Allows any topic to be missing from the checkpoints that are written from now on.
     void expect_deletions() { deletions_ms_ = std::min(deletions_ms_, context_.now_ms()); }
-    // Allows the checkpoints that are written from now on to lack offsets of groups.
-    void expect_lost_offsets() { offsets_lost_ms_ = context_.now_ms(); }
 
     // Requires that the clients have stopped, so that the offsets of all records are known.
     void check(const CheckpointImage& checkpoint);
@@ -68,7 +66,6 @@ private:
     std::map<std::string, ChangingTopic> changing_;
     std::vector<TransactionChecker*> transactions_;
     std::uint64_t deletions_ms_ = UINT64_MAX;
-    std::uint64_t offsets_lost_ms_ = UINT64_MAX;
 };
 
 }  // namespace walrus::broker_sim

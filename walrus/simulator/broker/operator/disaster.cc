@@ -4,7 +4,6 @@
 
 #include "walrus/broker/topics/topic_names.h"
 #include "walrus/recovery/recovery.h"
-#include "walrus/simulator/broker/checkers/bucket_checker.h"
 
 namespace walrus::broker_sim {
 namespace {
@@ -18,14 +17,6 @@ bool has_no_lag(BrokerCluster& cluster, BrokerHost& host) {
         return end <= partition.last().base || !partition.last().has_replica(host.id()) ||
                host.shard_of(name)->readable_end(partition.id) >= end;
     });
-}
-
-bool lacks_a_coordinator_log(BrokerHost& host) {
-    for (const auto& [id, partition] : host.member().state().data().topics)
-        for (const auto& [number, segment] : partition.segments)
-            if (cluster::is_coordinator_log(partition) && !segment.has_complete_replica(host.id()))
-                return true;
-    return false;
 }
 
 }  // namespace
@@ -42,9 +33,6 @@ Disaster::Disaster(BrokerCluster& cluster) : cluster_(cluster) {
     // lack the last records, and its own end offset shows that.
     if (!restores && !context.run_until([&] { return has_no_lag(cluster, *host); }, 30'000))
         context.fail("no-progress", "broker {} does not receive the last records", host->id());
-    // Only the replicas of a coordinator log have its offsets, and the bucket has none of them.
-    if (!restores && cluster.bucket() != nullptr && lacks_a_coordinator_log(*host))
-        cluster.bucket()->checkpoints().expect_lost_offsets();
     for (BrokerHost* const each : members)
         each == host ? each->crash(testing::CrashKind::kPower) : each->retire();
     // The simulated network has no handshake that would reject the former cluster's last frames.
