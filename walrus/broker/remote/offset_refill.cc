@@ -20,15 +20,24 @@
 namespace walrus::broker {
 namespace {
 
-constexpr const char* kRefillActivity = "refill of lost offsets";
+constexpr const char* kRefillActivity = "restore of lost offsets";
 constexpr std::uint64_t kRefillRetryMs = 1'000;
 constexpr std::size_t kRefilledOffsetsPerSlice = 2'000;
 
+void warn_of_unusable(CheckpointId id, std::string_view cause) {
+    log(LogLevel::kWarn,
+        fmt::format("cannot read the offsets of lost coordinator logs from checkpoint {}: {}; "
+                    "their consumer groups get earlier offsets or none, so check them with "
+                    "`walrus-cli groups list` before their consumers start",
+                    remote_name(id), cause));
+}
+
 // Fills in the offsets of the groups of `logs`.  A partial checkpoint lacks the logs that were
-// offline, so it reads back to the newest complete one.  It blocks.
+// offline, so it reads back to the newest complete one.  `expected` was the last checkpoint at the
+// loss.  It blocks.
 Result<CheckpointedOffsets> load_checkpointed_offsets(objectstore::ObjectStore& store,
                                                       const BucketClaim& claim,
-                                                      std::uint32_t first_generation,
+                                                      CheckpointId expected,
                                                       CheckpointedOffsets logs) {
     // In a wrong location, the checkpoints would look deleted.
     WALRUS_RETURN_IF_ERROR(check_claim(store, claim));
@@ -41,33 +50,39 @@ Result<CheckpointedOffsets> load_checkpointed_offsets(objectstore::ObjectStore& 
             if (const auto found = logs.find(cluster::coordinator_log_number(group));
                 found != logs.end() && !group.empty())
                 found->second[group].try_emplace(partition->id, committed_of(cursor),
-                                                 partition->start);
+                                                 partition->start, partition->leader_epoch);
     };
+    CheckpointId complete = 0;
     for (const CheckpointId id : std::views::reverse(*ids)) {
         if (cluster::generation_of(id) > claim.generation) continue;
-        if (cluster::generation_of(id) < first_generation) break;
+        if (complete != 0 || cluster::generation_of(id) < cluster::generation_of(expected)) break;
         const Result<Manifest> manifest = read_manifest(store, id);
         const Status read = manifest ? for_each_entry(store, *manifest, visit) : manifest.error();
-        if (read && manifest->incomplete_count == 0) return logs;
         if (!read && !is_unusable(read.error())) return read.error();
+        if (!read) warn_of_unusable(id, read.error().message);
+        if (read && manifest->incomplete_count == 0) complete = id;
     }
-    log(LogLevel::kWarn,
-        fmt::format("{} has no complete and intact checkpoint from before the loss of a "
-                    "coordinator log, so "
-                    "consumer groups may lack offsets; compare `walrus-cli groups list` with your "
-                    "groups, and reset the missing ones",
-                    store.url()));
+    if (complete < expected && !std::ranges::binary_search(*ids, expected))
+        warn_of_unusable(expected, "it is missing");
+    else if (complete == 0)
+        warn_of_unusable(expected, "no complete checkpoint is left");
     return logs;
 }
 
-// Retention may have passed the offset since the checkpoint.  The consumer would then follow its
-// auto.offset.reset, which skips all records by default.
-CommittedOffset within_retention(CheckpointedOffset stored, const cluster::Topic& partition) {
+// Returns the offset at which the group can continue without skipping a record.
+CommittedOffset adapt_to_partition(CheckpointedOffset stored, const cluster::Topic& partition) {
     CommittedOffset& committed = stored.committed;
-    if (committed.offset >= stored.log_start && committed.offset < partition.log_start_offset()) {
-        committed.offset = partition.log_start_offset();
-        committed.leader_epoch = -1;
+    if (client_offset(committed.offset) < 0) return std::move(committed);
+    Offset offset = committed.offset;
+    // Survivors that were behind the checkpoint assign its offsets again, in a later leader epoch.
+    for (const auto& [number, segment] : std::views::reverse(partition.segments)) {
+        if (segment.leader_epoch <= stored.leader_epoch) break;
+        offset = std::min(offset, segment.base);
     }
+    // Below the log start, a consumer would follow auto.offset.reset, whose default skips all.
+    if (committed.offset >= stored.log_start)
+        offset = std::max(offset, partition.log_start_offset());
+    if (std::exchange(committed.offset, offset) != offset) committed.leader_epoch = -1;
     return std::move(committed);
 }
 
@@ -76,13 +91,13 @@ CommittedOffset within_retention(CheckpointedOffset stored, const cluster::Topic
 void OffsetRefill::tick() {
     if (core_.loop.now_ms() < next_attempt_ms_) return;
     CheckpointedOffsets logs;
-    std::uint32_t first_generation = UINT32_MAX;
+    CheckpointId expected = UINT64_MAX;
     for (std::uint32_t log = 1; log <= cluster::kCoordinatorLogs; ++log) {
         if (!core_.coordinators->leads(log) || !core_.log_offsets->awaits_refill(log)) continue;
         logs.try_emplace(log);
         if (const auto last =
                 last_checkpoint(core_.state().data(), cluster::lost_offsets_note(log)))
-            first_generation = std::min(first_generation, cluster::generation_of(last->id));
+            expected = std::min(expected, last->id);
     }
     const std::optional<BucketClaim> claim = bucket_claim(core_.state());
     if (logs.empty() || !claim) return remote_.forget(kRefillActivity);
@@ -90,8 +105,8 @@ void OffsetRefill::tick() {
     next_attempt_ms_ = UINT64_MAX;
     observed_index_ = core_.state().applied_index();
     jobs_.run(
-        [&store = remote_.store(), claim = *claim, first_generation, logs = std::move(logs)] {
-            return load_checkpointed_offsets(store, claim, first_generation, logs);
+        [&store = remote_.store(), claim = *claim, expected, logs = std::move(logs)] {
+            return load_checkpointed_offsets(store, claim, expected, logs);
         },
         scope_.guard([this](Result<CheckpointedOffsets> loaded) {
             if (!loaded) return end_attempt(loaded.error());
@@ -113,7 +128,7 @@ void OffsetRefill::store_slice() {
         std::vector<PartitionOffset>& offsets = slice[group.key()];
         for (auto& [id, stored] : group.mapped())
             if (const cluster::Topic* const partition = core_.topic(id))
-                offsets.push_back({id, within_retention(std::move(stored), *partition)});
+                offsets.push_back({id, adapt_to_partition(std::move(stored), *partition)});
         all.append_range(offsets);
     }
     auto operation = [&core = core_, number = log,
@@ -158,9 +173,9 @@ void OffsetRefill::end_attempt(const Status& status) {
         kRefillActivity,
         status ? status
                : Error{status.error().code,
-                       fmt::format("the groups of lost coordinator logs wait for their offsets: "
-                                   "{}; if the bucket is lost too, start the brokers without "
-                                   "object_store",
+                       fmt::format("consumer groups wait for the offsets of the last checkpoint, "
+                                   "which cannot be read ({}). Brokers that start without "
+                                   "object_store serve them without those offsets",
                                    status.error().message)},
         now_ms);
 }

@@ -17,7 +17,9 @@ namespace walrus::broker {
 
 struct CheckpointedOffset {
     CommittedOffset committed = {};
-    Offset log_start = {};  // That of the partition in the same checkpoint.
+    // These two are those of the partition in the same checkpoint.
+    Offset log_start = {};
+    std::uint32_t leader_epoch = 0;
 };
 // By log, group and partition.
 using CheckpointedOffsets =

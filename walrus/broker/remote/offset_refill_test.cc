@@ -1,4 +1,5 @@
 // Coordinator logs that lose a whole segment, in a cluster with checkpoints.
+#include "walrus/base/log.h"
 #include "walrus/broker/testing/test_remote.h"
 #include "walrus/cluster/metadata/coordinator_logs.h"
 #include "walrus/cluster/metadata/group_logs.h"
@@ -12,6 +13,7 @@ protected:
         running_.make("t", {{"walrus.segment.records", "4"}});
         running_.fill("t", 10);
     }
+    ~OffsetRefillTest() override { set_log_sink({}); }
 
     const cluster::Topic& log() { return running_.topic(cluster::coordinator_log_name(number_)); }
     // Gives up all records of the log's open segment, as after the loss of its replicas.
@@ -36,6 +38,7 @@ protected:
             .transform([](const CommittedOffset& each) { return each.offset.value; });
     }
 
+    std::string server_log_;
     TestBucket bucket_;
     RemoteCluster running_{bucket_.options(3'600'000)};
     World& world_ = running_.world_;
@@ -70,6 +73,18 @@ TEST_F(OffsetRefillTest, APartialCheckpointDoesNotHideTheOffsetsOfAnEarlierOne) 
 
     bucket_.set_down(false);
     EXPECT_EQ(committed(), 3U);
+}
+
+TEST_F(OffsetRefillTest, AMissingCheckpointIsReportedAndAnEarlierOneIsUsed) {
+    ASSERT_TRUE(world_.commit("g", "t", 3));
+    ASSERT_NE(running_.checkpoint(), 0U);
+    ASSERT_TRUE(world_.commit("g", "t", 5));
+    const CheckpointId last = running_.checkpoint();
+    ASSERT_EQ(bucket_.objects.erase(manifest_key(last)), 1U);
+    set_log_sink([&](LogLevel, std::string_view message) { server_log_ += message; });
+    lose_open_segment();
+    EXPECT_EQ(committed(), 3U);
+    EXPECT_TRUE(server_log_.contains(remote_name(last) + ": it is missing"));
 }
 
 TEST_F(OffsetRefillTest, ALaterOffsetInASurvivingSegmentIsKept) {

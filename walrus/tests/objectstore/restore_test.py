@@ -277,27 +277,50 @@ class Restore(BucketCase):
         self.assertEqual([offset for offset, _, _ in read(self.nodes[survivor].kafka, "t")],
                          [*range(1, 10)])
 
-    def test_a_recovery_takes_the_offsets_of_lost_coordinator_logs_from_the_bucket(self) -> None:
-        for number in range(1, 6):
-            self.broker(number)
-        self.create(1, "t", {})
-        self.fill(1, "t", range(20))
-        groups = {f"group-{offset}": offset for offset in range(1, 17)}
+    def commit_groups(self, first_offset: int) -> dict[str, int]:
+        """Commits another offset for each of 16 groups, and takes a checkpoint."""
+        groups = {f"group-{number}": first_offset + number for number in range(16)}
         for group, offset in groups.items():
             consumer = consumer_of(self.nodes[1].kafka, group)
             consumer.commit(offsets=[TopicPartition("t", 0, offset)], asynchronous=False)
             consumer.close()
         self.checkpoint(1)
+        return groups
+
+    def recover_broker_5(self, groups: dict[str, int]) -> dict[str, int]:
+        """Loses all other brokers, and returns the offsets of the groups afterwards."""
         for node in self.nodes.values():
             node.kill()
         with mock.patch.dict(os.environ, KEYS):
-            report = self.cli(1, "--yes", "cluster", "recover", f"--data-dir={self.data_dir}",
-                              "--node-id=1")
+            report = self.cli(5, "--yes", "cluster", "recover", f"--data-dir={self.data_dir}",
+                              "--node-id=5")
         self.assertRegex(report, r"@coordinator .* lost: no surviving replica")
         self.assertIn("gets its offsets from the checkpoint of", report)
-        self.nodes[1].start()
-        self.assertEqual({group: committed_offset(self.nodes[1].kafka, group, "t")
-                          for group in groups}, groups)
+        self.nodes[5].start()
+        return {group: committed_offset(self.nodes[5].kafka, group, "t") for group in groups}
+
+    def test_a_recovery_takes_the_offsets_of_lost_coordinator_logs_from_the_bucket(self) -> None:
+        for number in range(1, 6):
+            self.broker(number)
+        self.create(1, "t", {})
+        self.fill(1, "t", range(20))
+        groups = self.commit_groups(1)
+        self.checkpoint(5)
+        self.assertEqual(self.recover_broker_5(groups), groups)
+
+    def test_a_later_checkpoint_puts_no_group_beyond_the_end_of_a_stale_survivor(self) -> None:
+        for number in range(1, 6):
+            self.broker(number, "--max-segment-entries=10")
+        self.create(1, "t", {})
+        self.commit_groups(0)
+        self.checkpoint(5)
+        self.nodes[5].kill()
+        self.fill(1, "t", range(100))
+        offsets = self.recover_broker_5(self.commit_groups(80))
+        end = until("the end offset", lambda: max(self.list_offset(5, "t", LATEST), 0))
+        self.assertLess(end, 80)
+        self.assertIn(end, offsets.values())
+        self.assertLess(max(offsets.values()), 80)
 
     def test_an_empty_bucket_is_not_restored(self) -> None:
         done = run_walrusd(f"--data-dir={self.data_dir}", *ANY_PORTS, *self.bucket.flags, RESTORE,
