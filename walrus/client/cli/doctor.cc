@@ -323,7 +323,8 @@ private:
             add("groups", Verdict::kWarning,
                 fmt::format(
                     "{} coordinator logs have no leader, so their groups cannot join, commit "
-                    "or be listed; `walrus-cli cluster brokers` shows which brokers to start",
+                    "or be listed; `walrus-cli cluster brokers` shows which brokers to start, "
+                    "and `walrus-cli cluster unclean-seal --help` what to do if they are lost",
                     offline),
                 {{"coordinator_logs_without_leader", offline}});
         if (cluster.value("under_replicated_segments", 0) == 0) return;

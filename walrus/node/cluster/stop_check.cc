@@ -125,7 +125,8 @@ std::vector<std::string> StopCheck::notes() const {
     std::vector<std::string> notes;
     if (others_ == 1 && others_serving_ == 1 && state_.has(cluster::Feature::kCoordinatorLogs))
         notes.emplace_back(
-            "a cluster of 2 continues on the other broker only after a graceful shutdown");
+            "a cluster of 2 keeps its controller and its groups only after a graceful shutdown, "
+            "and then accepts writes only to topics with min.insync.replicas=1");
     else if (others_ < kLeastOthers)
         notes.push_back(fmt::format(
             "a cluster of {} cannot lose a broker, so it is unavailable until this broker is back",

@@ -287,6 +287,8 @@ class GivingUp(ClusterCase):
         self.assertIn("needs no unclean seal", self.last_error)
         preview = self.json(*words[:3], "--dry-run", at=self.other)
         self.assertEqual(preview["brokers"], [self.holder])
+        self.assertEqual(self.json(*words[:2], "single/0", "--dry-run", at=self.other), preview)
+        self.cli(*words[:2], "@coordinator", "--dry-run", at=self.other, code=2)
         self.assertEqual([(each["brokers"], each["start_offset"], each["outcome"])
                           for each in preview["ranges"]], [([self.holder], 0, "lost_if_written")])
         self.assertEqual([s["state"] for s in self.segments("single")], ["sealing"])

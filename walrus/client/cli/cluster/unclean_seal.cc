@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "walrus/base/text.h"
 #include "walrus/client/cli/admin_http.h"
 #include "walrus/client/cli/cluster/cluster_operate.h"
 #include "walrus/client/cli/print.h"
@@ -65,7 +66,19 @@ std::string seal_question(const UncleanSealArguments& arguments, const BrokerIds
         arguments.topic, arguments.partition, fmt::join(brokers, " or broker "));
 }
 
-ExitCode run_unclean_seal(const Context& context, const UncleanSealArguments& arguments) {
+ExitCode run_unclean_seal(const Context& context, UncleanSealArguments arguments) {
+    // Other commands show a partition as TOPIC/PARTITION.
+    if (const std::size_t slash = arguments.topic.find('/'); slash != std::string::npos) {
+        const auto number = parse_number<std::uint32_t>(arguments.topic.substr(slash + 1));
+        if (!number || (arguments.partition != 0 && arguments.partition != *number))
+            return context.usage("name the partition as TOPIC --partition N, or as TOPIC/N");
+        arguments.partition = *number;
+        arguments.topic.resize(slash);
+    }
+    if (arguments.topic == "@coordinator" && arguments.partition == 0)
+        return context.usage(
+            "name one coordinator log with --partition N; `walrus-cli cluster partitions` shows "
+            "which ones have no leader");
     if (arguments.reason.empty() && !arguments.is_dry_run)
         return context.usage("cluster unclean-seal requires --reason TEXT, or --dry-run");
     const auto path = [&](const char* operation) {
@@ -107,7 +120,8 @@ void add_cluster_unclean_seal(CLI::App& cluster, Context& context) {
     CLI::App* app = cluster.add_subcommand(
         "unclean-seal",
         "Bring a partition back by discarding the records that only lost brokers have");
-    app->add_option("topic", arguments->topic, "Topic of the partition")->required();
+    app->add_option("topic", arguments->topic, "Topic of the partition, or TOPIC/PARTITION")
+        ->required();
     app->add_option("--partition", arguments->partition, "Partition number (default: 0)");
     app->add_option("--broker", arguments->brokers,
                     "Id of a broker whose records are given up. Can be repeated (default: the "
@@ -122,6 +136,7 @@ void add_cluster_unclean_seal(CLI::App& cluster, Context& context) {
     app->footer(
         "\nExamples:\n"
         "  walrus-cli cluster unclean-seal logs --dry-run\n"
+        "  walrus-cli cluster unclean-seal @coordinator --partition 18 --dry-run\n"
         "  walrus-cli -o json --yes cluster unclean-seal logs --broker 2 --reason \"disk failed\"");
     app->callback([&context, arguments] {
         context.work = [&context, arguments] { return run_unclean_seal(context, *arguments); };
