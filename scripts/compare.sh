@@ -5,7 +5,7 @@
 #   compare.sh [--no-setup] [--scenario FILE] [option of `walrus-harness run`...]
 #   compare.sh --quick            takes fewer and shorter measurements, and gives no verdicts
 #   compare.sh --data /mnt/disk   measures another disk
-#   compare.sh --published        measures all published results in about 3 hours, and can resume;
+#   compare.sh --published        measures all published results in about 4 hours, and can resume;
 #                                 `--published --help` shows how to list and select its parts
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."

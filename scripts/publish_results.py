@@ -72,7 +72,7 @@ PARTS = (
         benchmark("compare/usual-three-brokers", "--row maximum* --repetitions 1 --profile"),)),
     single("capacity/controller", 3),
     Part("share-groups", 20, (benchmark("compare/share-groups", "--row unsynced"),)),
-    Part("coordinators", 30, (
+    Part("coordinators", 40, (
         benchmark("compare/offset-commits"),
         benchmark("compare/share-groups", "--row three* --repetitions 1"),
         benchmark("capacity/coordinator-spread"),
@@ -94,8 +94,8 @@ PARTS = (
 )
 # The parts that compare Walrus with a peer, in the order of the overview picture.
 COMPARISONS = ("usual-three-brokers", "usual-three-brokers-defaults", "usual-six-brokers",
-               "usual-one-broker", "everyday", "disk-traffic", "share-groups", "engine-long",
-               "features")
+               "usual-one-broker", "everyday", "coordinators/offset-commits", "disk-traffic",
+               "share-groups", "engine-long", "features")
 
 
 class PublishError(Exception):

@@ -19,7 +19,7 @@ from typing import Any
 Rows = Iterator[list[str]]
 TABLE = re.compile(r"(<!-- table: ([\w-]+) -->\n).*?(<!-- end of table -->)", re.DOTALL)
 TEXT_COLUMNS = ("Measurement", "Workload", "Durability class", "System", "Setup", "Feature",
-                "Sizes", "Step")
+                "Sizes", "Step", "Cluster")
 TLS_CODE = re.compile(r"sun\.security\.ssl|com\.sun\.crypto|libssl|libcrypto|SSL_")
 
 
@@ -266,15 +266,25 @@ def event_loops(bundle: Bundle) -> Rows:
             for figure, scale in columns)]
 
 
-def share_groups(bundle: Bundle) -> Rows:
+def share_groups(bundle: Bundle, name: str = "unsynced") -> Rows:
     yield ["Measurement", "Walrus", "Kafka"]
-    row = bundle.rows["unsynced"]
+    row = bundle.rows[name]
     for title, figure, scale in (
             ("Records per second", "records_per_s", 1.0),
             ("Broker CPU time per record, µs", "cpu_per_operation_ns", 1e-3),
             ("p99 from the fetch to the confirmed acknowledgement, ms", "p99_ns", 1e-6)):
         yield [title, *(number(row[system][f"share-consume: {figure}"] * scale)
                         for system in ("walrusd", "kafka"))]
+
+
+def coordinator_spread(bundle: Bundle) -> Rows:
+    yield ["Cluster", "Transactions/s", "CPU µs each", "Against three brokers",
+           "Idle cluster, % of a CPU"]
+    for system, line in bundle.rows["transactions"].items():
+        idle = bundle.rows["idle"][system]
+        yield [system, result_text(line, "figure", 1), number(line["cpu_per_operation_ns"] / 1e3),
+               number(line["cpu_over_baseline"]),
+               number(100 * idle["wait: cpu_ns"] / idle["wait: time_ns"])]
 
 
 def feature_results(row: dict[str, Any]) -> Iterator[tuple[str, str, float, str]]:
@@ -326,6 +336,10 @@ TABLES: dict[str, tuple[tuple[str, ...], Callable[[Bundle], Rows]]] = {
     "controller": (("controller",), controller),
     "event-loops": (("capacity/event-loops",), event_loops),
     "share-groups": (("share-groups",), share_groups),
+    "coordinators": (("coordinators/offset-commits",), everyday),
+    "coordinators-share": (("coordinators/share-groups",),
+                           lambda bundle: share_groups(bundle, "three brokers")),
+    "coordinator-spread": (("coordinators/coordinator-spread",), coordinator_spread),
 }
 
 
