@@ -3,7 +3,7 @@
 
 #include "walrus/client/cli/context.h"
 
-namespace CLI {
+namespace CLI {  // NOLINT(readability-identifier-naming)
 class App;
 }
 
