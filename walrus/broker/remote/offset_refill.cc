@@ -32,6 +32,14 @@ void warn_of_unusable(CheckpointId id, std::string_view cause) {
                     remote_name(id), cause));
 }
 
+Error unreadable_checkpoints(const Error& cause) {
+    return {cause.code,
+            fmt::format("consumer groups wait for the offsets of the last checkpoint, which cannot "
+                        "be read ({}). Brokers that start without object_store serve them without "
+                        "those offsets",
+                        cause.message)};
+}
+
 // Fills in the offsets of the groups of `logs`.  A partial checkpoint lacks the logs that were
 // offline, so it reads back to the newest complete one.  `expected` was the last checkpoint at the
 // loss.  It blocks.
@@ -109,7 +117,7 @@ void OffsetRefill::tick() {
             return load_checkpointed_offsets(store, claim, expected, logs);
         },
         scope_.guard([this](Result<CheckpointedOffsets> loaded) {
-            if (!loaded) return end_attempt(loaded.error());
+            if (!loaded) return end_attempt(unreadable_checkpoints(loaded.error()));
             remaining_ = *std::move(loaded);
             store_slice();
         }));
@@ -169,15 +177,7 @@ void OffsetRefill::end_attempt(const Status& status) {
             fmt::format("{} consumer groups of lost coordinator logs have the offsets of the last "
                         "checkpoint again",
                         groups));
-    remote_.report(
-        kRefillActivity,
-        status ? status
-               : Error{status.error().code,
-                       fmt::format("consumer groups wait for the offsets of the last checkpoint, "
-                                   "which cannot be read ({}). Brokers that start without "
-                                   "object_store serve them without those offsets",
-                                   status.error().message)},
-        now_ms);
+    remote_.report(kRefillActivity, status, now_ms);
 }
 
 }  // namespace walrus::broker

@@ -116,8 +116,8 @@ private:
     std::multimap<std::string, std::vector<cluster::TopicId>, std::less<>> adding_;
     cluster::Index limit_index_ = 0;  // The applied index at which `limit_bytes_` was read.
     std::uint64_t limit_bytes_ = 0;
-    mutable cluster::Index lost_index_ =
-        0;  // The applied index at which `has_lost_logs_` was read.
+    // The applied index at which `has_lost_logs_` was read.
+    mutable cluster::Index lost_index_ = 0;
     mutable bool has_lost_logs_ = false;
     mutable PendingAudit audit_{core_};  // Reading pending offsets starts their audit.
     net::Seldom log_limiter_;
