@@ -145,10 +145,9 @@ void print_recovery_ranges(const Context& context, const recovery::Report& repor
     if (report.offsets_checkpoint_ms != 0)
         print_line(
             "The topic @coordinator has the committed offsets and the transactions. If a consumer "
-            "group's "
-            "log has no surviving replica, the group gets its offsets from the checkpoint of {} "
-            "or a later one, and its consumers repeat the records since then. Start the brokers "
-            "with their object_store.",
+            "group's log has no surviving replica, the group gets its offsets from the checkpoint "
+            "of {} or a later one, and its consumers repeat the records since then. Start the "
+            "brokers with their object_store.",
             format_time(static_cast<std::int64_t>(report.offsets_checkpoint_ms)));
     else if (std::ranges::contains(report.losses, "@coordinator", &recovery::LostRange::topic))
         print_line(
@@ -175,8 +174,8 @@ void print_recovery_ranges(const Context& context, const recovery::Report& repor
 
 void print_recovery_report(const Context& context, const recovery::Report& report) {
     print_recovery_ranges(context, report);
-    print_line("surviving broker ids:  {}", fmt::join(report.survivors, ", "));
-    print_line("broker ids to remove:  {}", fmt::join(report.lost_brokers, ", "));
+    print_line("surviving brokers:     {}", fmt::join(report.survivors, ", "));
+    print_line("brokers to remove:     {}", fmt::join(report.lost_brokers, ", "));
     print_line("partitions:            {}, with {} bytes of records kept", report.partitions,
                report.kept_bytes);
     print_line("transactions to abort: {}", report.has_uncounted_transactions
